@@ -36,11 +36,11 @@ class Held {
   // Returns all names of the lock, sorted and without duplicates.
   std::span<const std::string> names() const { return names_; }
 
-  // Returns the fencing token, a number that is larger than those of all earlier holders of this
-  // lock. Send it with each write, so that your database can reject a former holder.
+  // Returns the fencing token, a number that is larger than those of all earlier holders of any
+  // of names(). Send it with each write, so that your database can reject a former holder.
   std::uint64_t fence() const { return fence_; }
 
-  // Returns one fencing token for each of names(), in the same order.
+  // Returns fence() once for each of names(), because all names have the same fencing token.
   std::span<const std::uint64_t> fences() const { return fences_; }
 
   // Returns the number of this semaphore permit, starting at 1, or 0 if the lock is not a permit.

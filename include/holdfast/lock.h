@@ -82,14 +82,14 @@ class Lock {
   // paused, and does not know yet that it has lost the lock, can do no harm.
   //
   // The token never changes, and is below 2^53. It is 0 if `ClientOptions::fencing` is off, or if
-  // the Lock comes from `Client::TakeOver`. For a lock on several names, it is the token of the
-  // first name.
+  // the Lock comes from `Client::TakeOver`. A lock on several names has one token, which is larger
+  // than the earlier tokens of each name.
   // Limits: holders that share a lock may have equal tokens. So for a semaphore, the resource must
   //   compare tokens separately for each permit number (`slot()`). For a read lock, it must not
   //   store the readers' tokens.
   std::uint64_t fence() const;
 
-  // Returns one fencing token for each of names(), in the same order.
+  // Returns fence() once for each of names(), because all names have the same fencing token.
   std::span<const std::uint64_t> fences() const;
 
   // Returns which of a semaphore's permits you hold, as a number from 1 to

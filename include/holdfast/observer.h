@@ -28,8 +28,8 @@ struct LockEvent {
   // The lock's name. If the lock has several names, they are separated by ", ".
   std::string_view name;
 
-  // The lock's fencing token, or 0 if the lock has not been acquired. If the lock has several
-  // names, this is the token of the first.
+  // The lock's fencing token, or 0 if the lock has not been acquired. A lock with several names
+  // has one token for all of them.
   std::uint64_t fence = 0;
 
   // How long the Acquire call took to get the lock. In OnRefused, it is the time until Acquire

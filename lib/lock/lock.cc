@@ -174,8 +174,7 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
     return;
   }
   SetToken(engine.token(*id), engine.share(*id));
-  const std::span<const std::int64_t> fences = engine.fences(*id);
-  fences_.assign(fences.begin(), fences.end());
+  fences_.assign(fences_.size(), engine.fence(*id));
   id_ = *id;
   may_repeat_ = is_job_lock_ && engine.may_repeat(id_);
   engine.Observe(id_, this);  // The engine reports each change to OnValidity() and OnLost().

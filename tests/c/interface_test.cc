@@ -13,7 +13,8 @@ TEST_F(CInterfaceTest, ExcludesNamesTheHolderAndRaisesTheFence) {
   ASSERT_THAT(Acquire({"b", "a"}), Is(HOLDFAST_OK));
   const holdfast_lock first = lock_;
   const uint64_t fence = holdfast_fence(client_, first, "b", 1);
-  EXPECT_EQ(holdfast_fence(client_, first, nullptr, 0), holdfast_fence(client_, first, "a", 1));
+  EXPECT_EQ(holdfast_fence(client_, first, "a", 1), fence);
+  EXPECT_EQ(holdfast_fence(client_, first, nullptr, 0), fence);
   EXPECT_EQ(holdfast_fence(client_, first, "c", 1), 0U);
   EXPECT_THAT(Result(holdfast_extend(client_, first, 30'000)), Is(HOLDFAST_OK));
   EXPECT_GT(holdfast_valid_ms(client_, first), 10'000);

@@ -186,7 +186,7 @@ void World::OnAcquired(Call& call, const absl::StatusOr<LeaseId>& id) {
   Check(engine_.token(*id) == attempt.nonce, "a lock is that of the latest attempt");
   Check(static_cast<int>(attempt.grants.size()) >= quorum(), "a lock has a quorum of grants");
   Check(CertainUntil(attempt) + kRounding > now_, "a lock is valid when it is handed over");
-  CheckFences(attempt, engine_.fences(*id));
+  CheckFence(attempt, engine_.fence(*id));
   Holder& holder = holders_.emplace_back(*this);
   holder.id = *id;
   holder.attempt = call.attempt;
@@ -194,20 +194,19 @@ void World::OnAcquired(Call& call, const absl::StatusOr<LeaseId>& id) {
   Check(holder.valid_until > now_ || holder.lost, "a holder knows until when");
 }
 
-// Rule 3: the largest counter of the nodes that decided, and each of them knows it.
-void World::CheckFences(const Attempt& attempt, std::span<const std::int64_t> fences) const {
-  Check(fences.size() == attempt.names, "a token for each name");
+// Rule 3: the largest counter of all names on the nodes that decided, and each of them knows it.
+void World::CheckFence(const Attempt& attempt, std::int64_t fence) const {
   if (!options_.fencing) return;
-  for (std::size_t i = 0; i < fences.size(); ++i) {
-    std::int64_t largest = 0;
-    for (int n = 0; n < quorum(); ++n) {
-      const auto node = static_cast<std::size_t>(attempt.grants[static_cast<std::size_t>(n)]);
-      const NodeAccount& account = attempt.nodes[node];
+  std::int64_t largest = 0;
+  for (int n = 0; n < quorum(); ++n) {
+    const auto node = static_cast<std::size_t>(attempt.grants[static_cast<std::size_t>(n)]);
+    const NodeAccount& account = attempt.nodes[node];
+    for (std::size_t i = 0; i < attempt.names; ++i) {
       largest = std::max(largest, account.counters[i]);
-      Check(account.counters[i] >= fences[i] || account.final, "a token is final on its quorum");
+      Check(account.counters[i] >= fence || account.final, "a token is final on its quorum");
     }
-    Check(fences[i] == largest && largest > 0, "a token is the largest counter of its quorum");
   }
+  Check(fence == largest && largest > 0, "a token is the largest counter of its quorum");
 }
 
 core::StatusDone World::Told(Call& call, Attempt* attempt, bool release) {

@@ -184,7 +184,7 @@ class World final : core::Transport, core::Randomness, core::WallClock {
   void NoteState(int node, const Command& command, ReplyView reply);
   TimePoint CertainUntil(const Attempt& attempt) const;
   void OnAcquired(Call& call, const absl::StatusOr<LeaseId>& id);
-  void CheckFences(const Attempt& attempt, std::span<const std::int64_t> fences) const;
+  void CheckFence(const Attempt& attempt, std::int64_t fence) const;
   void CheckReleased(const Attempt& attempt) const;
   void CheckFreed(const Attempt& attempt) const;
   Call& NewCall(nanoseconds longest);

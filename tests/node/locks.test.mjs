@@ -52,12 +52,12 @@ test('the stack of an error has the caller', async (t) => {
   await assert.rejects(theCaller(), { stack: /theCaller/ });
 });
 
-test('several names are locked together, each with its fencing token', async (t) => {
+test('several names are locked together, with one fencing token', async (t) => {
   const locks = client(t, config);
   const before = await locks.using('z', ({ fence }) => fence);
   const lock = await locks.acquire(['z', 'é\0x', 'b'], { wait });
-  assert.equal(lock.fence, lock.fences[2]);
-  assert.ok(lock.fences[0] > before && lock.fences[1] > 0);
+  assert.ok(lock.fence > before);
+  assert.deepEqual(lock.fences, [lock.fence, lock.fence, lock.fence]);
   await assert.rejects(locks.acquire('é\0x'), HeldError);
   await locks.using('é', () => {});
 });

@@ -54,7 +54,7 @@ def test_several_names_are_never_cut(locks, other, name):
     names = [f"{name}\0b", f"{name}\0a", f"{name}é"]
     with locks.lock(names, wait=PATIENCE) as lock:
         assert list(lock.fences) == names and all(lock.fences.values())
-        assert lock.fence == lock.fences[names[1]]
+        assert set(lock.fences.values()) == {lock.fence}
         with pytest.raises(holdfast.HeldError):
             other.lock(names[0], wait=0.5).acquire()
         with other.lock([name, f"{name}\0c"], wait=PATIENCE) as rest:

@@ -133,13 +133,15 @@ TEST_F(AcquireScriptTest, DoesNotWriteOverAGuardThatIsNone) {
   EXPECT_EQ(node_.Lock(), "(nil)");
 }
 
-TEST_F(AcquireScriptTest, TakesSeveralLocksAtOnce) {
+TEST_F(AcquireScriptTest, TakesSeveralLocksAtOnceWithOneFence) {
   node_.Command({"SET", "holdfast:fence:lock:b", "7"});
-  EXPECT_EQ(node_.Acquire({.names = {"a", "b", "c"}}), "OK\n1\n8\n1\n");
-  EXPECT_EQ(node_.Lock("a"), kAlice + ":1:alice");
-  EXPECT_EQ(node_.Lock("b"), kAlice + ":8:alice");
-  EXPECT_EQ(node_.Lock("c"), kAlice + ":1:alice");
-  EXPECT_EQ(node_.Acquire({.names = {"a", "b", "c"}}), "OWN\n1\n8\n1\n");
+  EXPECT_EQ(node_.Acquire({.names = {"a", "b", "c"}}), "OK\n8\n8\n8\n");
+  for (const char* name : {"a", "b", "c"}) {
+    EXPECT_EQ(node_.Lock(name), kAlice + ":8:alice");
+    EXPECT_EQ(node_.Counter(name), "8");
+  }
+  EXPECT_EQ(node_.Guard("hwm"), "8");
+  EXPECT_EQ(node_.Acquire({.names = {"a", "b", "c"}}), "OWN\n8\n8\n8\n");
 }
 
 TEST_F(AcquireScriptTest, TakesSixteenLocks) {

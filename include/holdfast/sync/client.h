@@ -88,12 +88,12 @@ class BlockingLock {
   // Returns all names of the lock, sorted and without duplicates.
   std::span<const std::string> names() const;
 
-  // Returns the fencing token, a number that is larger than those of all earlier holders of this
-  // name. Send it with each write, so that your database can reject a former holder. The token is 0
+  // Returns the fencing token, a number that is larger than those of all earlier holders of any
+  // of names(). Send it with each write, so that your database can reject a former holder. It is 0
   // if the lock comes from TakeOver, or if `ClientOptions::fencing` is off.
   std::uint64_t fence() const;
 
-  // Returns one fencing token for each of names(), in the same order.
+  // Returns fence() once for each of names(), because all names have the same fencing token.
   std::span<const std::uint64_t> fences() const;
 
   // Returns the number of this semaphore permit, starting at 1, or 0 if the lock is not a permit.

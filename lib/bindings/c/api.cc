@@ -334,9 +334,7 @@ uint64_t holdfast_fence(holdfast_client* client, holdfast_lock lock, const char*
   return c::ReadLock<uint64_t>(client, lock, [&](const holdfast::Lock& held) -> uint64_t {
     if (name == nullptr) return held.fence();
     const std::string_view wanted(name, length);
-    const auto found = std::lower_bound(held.names().begin(), held.names().end(), wanted);
-    if (found == held.names().end() || *found != wanted) return 0;
-    return held.fences()[found - held.names().begin()];
+    return std::binary_search(held.names().begin(), held.names().end(), wanted) ? held.fence() : 0;
   });
 }
 

@@ -86,8 +86,8 @@ export class LockState implements Holder {
     channel.addHolder(this.#tag, this);
   }
 
-  fence(name?: string): number {
-    return this.#channel.native.fence(this.#id, name);
+  fence(): number {
+    return this.#channel.native.fence(this.#id);
   }
 
   // What the members of Lock do.

@@ -14,9 +14,9 @@ function finish(this: LockImpl): Promise<void> {
 
 export class LockImpl {
   readonly names: readonly string[];
-  /** The fencing token. With several names, it is that of the first name in byte order. */
+  /** The fencing token. With several names, it exceeds the earlier tokens of each of them. */
   readonly fence: number;
-  /** The fencing token of each of `names`. */
+  /** `fence` once for each of `names`, because all names have the same fencing token. */
   readonly fences: readonly number[];
   /** The number of a permit, from 1 to `maxHolders`. For other locks it is 0. */
   readonly slot: number;
@@ -30,8 +30,7 @@ export class LockImpl {
     this.#state = state;
     this.names = state.names;
     this.fence = state.fence();
-    this.fences =
-      this.names.length === 1 ? [this.fence] : this.names.map((name) => state.fence(name));
+    this.fences = this.names.map(() => this.fence);
     this.slot = state.slot;
   }
 

@@ -66,8 +66,7 @@ export interface NativeClient {
   /** Says that nobody can release the lock any more. Unless it has a `maxHold`, it gets one. */
   abandon(lock: LockId): void;
   validFor(lock: LockId): number;
-  /** Without a name, returns the fencing token of the first name in byte order. */
-  fence(lock: LockId, name?: string): number;
+  fence(lock: LockId): number;
   slot(lock: LockId): number;
 
   metrics(labels: string): string | Failure;

@@ -242,9 +242,9 @@ std::string EnvironmentHelp(const CLI::App& /*program*/) {
       Entry("HOLDFAST_TOKEN", "The release token, for extend and release") +
       Entry("HOLDFAST_FENCE",
             "The fencing token, to send with each write. It is greater than that of every earlier "
-            "holder. With several names, it belongs to the first name. With a semaphore, compare "
+            "holder. With several names, that holds for each of them. With a semaphore, compare "
             "it only within one slot. Readers are not ordered. It is unset with --token") +
-      Entry("HOLDFAST_FENCES", "The fencing tokens of all names, one per line") +
+      Entry("HOLDFAST_FENCES", "The same fencing token on one line for each name") +
       Entry("HOLDFAST_INSTANT", "With --once-at and in scheduled jobs: the scheduled time in UTC") +
       Entry("HOLDFAST_MODE", "exclusive, shared or permit") +
       Entry("HOLDFAST_SCHEDULER_CONFIG",

@@ -171,6 +171,7 @@ std::size_t WidthOfCharacter(char32_t code) {
 }  // namespace
 
 std::string NamesText(std::span<const std::string> names) {
+  constexpr std::size_t kMostListedNames = 16;
   if (names.size() <= kMostListedNames) return core::Joined(names);
   return absl::StrCat(names.front(), " and ", names.size() - 1, " more");
 }

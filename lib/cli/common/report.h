@@ -22,8 +22,6 @@ namespace holdfast::cli {
 // and holders come from other users, and must not control the terminal or hide text.
 std::string Printable(const std::string& text);
 
-// A message lists the names or fences of a lock only if it has at most this many.
-inline constexpr std::size_t kMostListedNames = 16;
 // Returns the names of one lock for a message: "a, b", or "a and 255 more". It is not Printable
 // yet.
 std::string NamesText(std::span<const std::string> names);

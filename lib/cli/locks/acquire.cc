@@ -73,12 +73,6 @@ absl::Status CheckHasNoCommand(const AcquireCommand& command) {
                     "`")});
 }
 
-std::string FencesText(const Lock& lock) {
-  if (lock.fences().size() > kMostListedNames) return absl::StrCat("first fence ", lock.fence());
-  return absl::StrCat(lock.fences().size() == 1 ? "fence " : "fences ",
-                      absl::StrJoin(lock.fences(), ", "));
-}
-
 std::string RoleText(const Lock& lock, int max_holders) {
   if (lock.shared()) return " as a reader";
   return max_holders == 0 ? "" : absl::StrCat(", slot ", lock.slot(), " of ", max_holders);
@@ -122,7 +116,7 @@ bool PrintLock(const Lock& lock, const AcquireCommand& command, WallTime granted
   if (!Print(std::string(lock.token()) + "\n")) return false;
   if (command.wait.quiet) return true;
   PrintStderr(absl::StrCat("acquired ", Printable(NamesText(lock.names())),
-                           RoleText(lock, command.acquire.max_holders), ", ", FencesText(lock),
+                           RoleText(lock, command.acquire.max_holders), ", fence ", lock.fence(),
                            ", ", DurationText(lock, command.keep, kept_until)));
   return true;
 }

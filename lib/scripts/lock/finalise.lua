@@ -1,4 +1,4 @@
--- Raises the counters of held locks to the fencing tokens that their holder is about to get. A token may be used only
+-- Raises the counters of held locks to the fencing token that their holder is about to get. A token may be used only
 -- once a quorum stores it (rule 3).
 --
 -- KEYS  the guard

@@ -7,7 +7,7 @@
 --   fences  carries no fences here. It has, for each lock, the queue entry of the previous attempt, or NO_ENTRY.
 --
 -- Returns one of these answers, or an array of them for several leases:
---   {'OK', fence, ...}           The reader is granted, with a fence for each lock.
+--   {'OK', fence, ...}           The reader is granted, with the same fence for each lock.
 --   {'SLOT', 'fence,slot,...'}   The permit is granted on the first slot. The further ones are free.
 --   {'LIMIT', limit}             The server knows another number of permits (S6).
 --   {'BUSY', ...}                There is no room, or it is not the caller's turn. parts/refusal.lua lists the fields.
@@ -183,6 +183,23 @@ local function refuse_lease(lease, lock_position, is_repeated)
   return busy_answer(lock_position, left_ms, holder, lease.entry)
 end
 
+-- Returns the fence that all locks of the lease get: the largest that any of their counters calls for (rule 3). Returns
+-- nil if a counter is at the end of its range.
+local function common_fence(lease)
+  local largest_fence = NO_FENCE
+  for i = 1, locks_per_lease do
+    select_lock(lease.locks_before + i)
+    local fence = next_fence(lease.proposed_fence, ttl_ms)
+    if not fence then
+      return nil
+    end
+    if tonumber(fence) > tonumber(largest_fence) then
+      largest_fence = fence
+    end
+  end
+  return largest_fence
+end
+
 -- Returns the answer for one lease.
 local function acquire(lease)
   if now_ms > deadline_ms then
@@ -222,12 +239,13 @@ local function acquire(lease)
   -- Step 2: grant the locks. Step 1 has kept only the last lock's list of free permit numbers. That is enough: a
   -- request for a permit names only one lock, and a reader's list is always {0}.
   local answer = {'OK'}
+  local fence = common_fence(lease)
   for i = 1, locks_per_lease do
     select_lock(lease.locks_before + i)
     if lease.entry then
       redis.call('ZREM', queue_key, lease.entry)
     end
-    local fence = add_holder(lease.nonce, owner, ttl_ms, lease.proposed_fence, lease.limit, free_slots[1])
+    add_holder(lease.nonce, owner, ttl_ms, fence, lease.limit, free_slots[1])
     if has_any_queue then
       -- include queue
       --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, is_listening()

@@ -71,16 +71,17 @@ struct Request {
 inline Texts ArgumentNames(const Script& script) {
   const std::map<std::string_view, std::string> names = {
       {"acquire", "nonce ttl deadline pass fence new_counter owner"},
+      {"acquire_all", "nonce ttl deadline pass fence retention owner"},
       {"admit",
        "run_id fingerprint max_ttl uptime trusts_disk is_declared_new saw_data_loss reconfigures "
        "durability seen_counter client_now waited_till other_leases overlap is_overlap_exact "
        "io_threads is_read_only seen_till other_server_at ran_beside_other prefix may_evict"},
       {"extend", "nonce ttl deadline config"},
-      {"finalise", "nonce retention granted_fence fence"},
+      {"finalise", "nonce retention granted_fence fence granted_fence fence"},
       {"leave", "nonce retention pass next_fence entry mode fence"},
       {"open", "run_id fingerprint seen_till floor young"},
       {"present", "client owner"},
-      {"release", "nonce call fence"},
+      {"release", "nonce call fence fence"},
       {"repair",
        "ttl deadline pass config retention owner locks nonce next_fence limit slot entry pause "
        "fence"},
@@ -121,13 +122,13 @@ class Player final : public Transport, public Randomness, public WallClock, publ
   // Returns whether a subscription was on its way to the node.
   bool TakeSubscription(int node) { return new_subscriptions_.erase(node) > 0; }
 
-  void Acquire(const std::string& lock, const AcquireOptions& options) {
-    locks_ = {lock};
+  void Acquire(const std::string& locks, const AcquireOptions& options) {
+    locks_ = absl::StrSplit(locks, ',');
     options_ = options;
     const auto done = [this](Engine& engine, const absl::StatusOr<LeaseId>& lease) {
       if (!lease.ok()) return Say(absl::StrCat("fails: ", GetFailure(lease.status())->summary));
       lease_ = *lease;
-      Say(absl::StrCat("holds the lock, with the fencing token ", engine.fences(lease_).front()));
+      Say(absl::StrCat("holds the lock, with the fencing token ", engine.fence(lease_)));
     };
     engine_.Acquire(/*call_id=*/0, locks_, options_, done, now_);
   }
@@ -155,7 +156,8 @@ class Player final : public Transport, public Randomness, public WallClock, publ
     const auto arguments = keys + std::stoi(words.at(2));
     const Request request = {
         tags.front(), &call.script(), {keys, arguments}, {arguments, words.end()}};
-    const bool is_attempt = request.script == &kAcquireScript || request.script == &kWaitScript;
+    const bool is_attempt = request.script == &kAcquireScript ||
+                            request.script == &kAcquireAllScript || request.script == &kWaitScript;
     if (is_attempt) NameNonce(request.arguments.front());
     log_.AddRequest(name_, node, Describe(request));
     requests_[node].push_back(request);

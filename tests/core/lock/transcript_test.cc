@@ -8,7 +8,7 @@
 //   connect CLIENT                 Its requests are on their way from then on.
 //   disposable CLIENT FINGERPRINT  Connects with `disposable=true`. The nodes' fingerprint is F.
 //   start CLIENT...                Connects and settles, without output.
-//   acquire CLIENT LOCK [WAIT]     For 10 s. WAIT is a time such as 5s.
+//   acquire CLIENT LOCK [WAIT]     For 10 s. LOCK may be a,b for two names. WAIT is like 5s.
 //   extend CLIENT, release CLIENT
 //   deliver CLIENT NODE...         These nodes execute what the client has sent, and reply.
 //   settle                         Delivers everything, until nobody sends anything.

@@ -98,20 +98,6 @@ TEST_F(FencingTest, ServersThatStartAgainGoOnWhereTheyWere) {
   EXPECT_THAT(next->fence(), Gt(before));
 }
 
-TEST_F(FencingTest, LockOnSeveralNamesHasATokenForEach) {
-  auto first = alice_.Acquire({"b", "a"});
-  ASSERT_THAT(first, IsOk());
-  ASSERT_THAT(first->fences(), SizeIs(2));
-  EXPECT_THAT(first->fences(), Each(Gt(0U)));
-  EXPECT_EQ(first->fence(), first->fences()[0]);
-  EXPECT_THAT(first->names(), ElementsAre("a", "b"));
-  const std::uint64_t of_b = first->fences()[1];
-  ASSERT_THAT(first->Release(), IsOk());
-  const auto next = bob_.Acquire("b", kContend);
-  ASSERT_THAT(next, IsOk());
-  EXPECT_THAT(next->fence(), Gt(of_b));
-}
-
 TEST_F(FencingTest, WithoutItThereIsNoTokenAndNoSecondKey) {
   const BlockingClient lean = NewClient({.nodes = nodes_.urls(), .fencing = false});
   const auto lock = lean.Acquire("a");
@@ -131,6 +117,84 @@ TEST_F(FencingTest, TokenOfALostLockStaysWhatItWas) {
   EXPECT_THAT(next->fence(), Gt(token));
   EXPECT_EQ(lock->fence(), token);
 }
+
+struct Setting {
+  const char* name;
+  int node_count;
+  bool is_shared = false;
+  bool may_evict = false;
+};
+
+// The counter of "b" is an hour ahead, so that no proposal can put the tokens in order.
+class SeveralNamesFencingTest : public ::testing::TestWithParam<Setting> {
+ protected:
+  SeveralNamesFencingTest() {
+    for (const auto& node : nodes_) {
+      node->Command({"SET", "holdfast:fence:lock:b", std::to_string(counter_of_b_)});
+      if (GetParam().may_evict) {
+        node->Command({"CONFIG", "SET", "maxmemory", "100mb"});
+        node->Command({"CONFIG", "SET", "maxmemory-policy", "volatile-lru"});
+      }
+    }
+    options_.shared = GetParam().is_shared;
+  }
+
+  const std::uint64_t counter_of_b_ = static_cast<std::uint64_t>(time(nullptr) + 3600) * 1'000'000;
+  Nodes nodes_{GetParam().node_count};
+  AcquireOptions options_ = kContend;
+};
+
+TEST_P(SeveralNamesFencingTest, OneTokenLiesBetweenTheEarlierAndLaterOnesOfEachName) {
+  const BlockingClient client = NewClient(nodes_);
+  auto all = client.Acquire({"c", "b", "a"}, options_);
+  ASSERT_THAT(all, IsOk());
+  const std::uint64_t fence = all->fence();
+  EXPECT_THAT(fence, Gt(counter_of_b_));
+  EXPECT_THAT(all->fences(), ElementsAre(fence, fence, fence));
+  ASSERT_THAT(all->Release(), IsOk());
+  for (const char* name : {"a", "b", "c"}) {
+    const auto next = NewClient(nodes_).Acquire(name, kContend);
+    ASSERT_THAT(next, IsOk());
+    EXPECT_THAT(next->fence(), Gt(fence)) << name;
+  }
+}
+
+TEST_P(SeveralNamesFencingTest, CallThatHasWaitedForOneNameExceedsItsHolder) {
+  const BlockingClient holder = NewClient(nodes_);
+  const BlockingClient waiter = NewClient(nodes_);
+  auto one = holder.Acquire("b", kContend);
+  ASSERT_THAT(one, IsOk());
+  auto waiting =
+      std::async(std::launch::async, [&] { return waiter.Acquire({"a", "b"}, options_); });
+  EXPECT_TRUE(nodes_.AwaitKey("holdfast:wait:lock:b"));
+  EXPECT_THAT(one->Release(), IsOk());
+  const auto both = waiting.get();
+  ASSERT_THAT(both, IsOk());
+  EXPECT_THAT(both->fence(), Gt(one->fence()));
+}
+
+// The counters of the names drift apart in each turn, but the nodes agree.
+TEST_P(SeveralNamesFencingTest, RepeatedCallsNeedNoFurtherRoundTrip) {
+  const BlockingClient client = NewClient(nodes_);
+  for (int turn = 0; turn < 20; ++turn) {
+    ASSERT_THAT(client.Acquire({"a", "b"}, options_), IsOk());
+    ASSERT_THAT(client.Acquire(turn % 2 == 0 ? "a" : "b", kContend), IsOk());
+  }
+  EXPECT_EQ(client.GetStats()->final_in_one_round_trip, 40U);
+  EXPECT_EQ(client.GetStats()->finalised, 0U);
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    , SeveralNamesFencingTest,
+    ::testing::Values(Setting{.name = "OneServer", .node_count = 1},
+                      Setting{.name = "ThreeServers", .node_count = 3},
+                      Setting{.name = "Reader", .node_count = 3, .is_shared = true},
+                      Setting{.name = "Eviction", .node_count = 1, .may_evict = true},
+                      Setting{.name = "ReaderWithEviction",
+                              .node_count = 1,
+                              .is_shared = true,
+                              .may_evict = true}),
+    [](const auto& setting) { return std::string(setting.param.name); });
 
 }  // namespace
 }  // namespace holdfast::testing::fencing_test

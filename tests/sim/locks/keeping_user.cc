@@ -143,7 +143,7 @@ void KeepingUser::OnAcquired(LeaseId id) {
   ++stage_.happenings.acquired;
   token_ = engine().token(id);
   Stage::Lease& lease = stage_.leases[token_];
-  lease.fence = engine().fences(id).front();
+  lease.fence = engine().fence(id);
   Hold(id);
   const bool is_kept = options_.keep_for.count() > 0;
   Expect(IsTokenOfKeptLock(token_) == is_kept, "a token does not show whether its lock is kept");

@@ -158,27 +158,24 @@ void ModelUser::Hold(LeaseId id) {
   Continue();
 }
 
-// Each name gets a token larger than all earlier tokens, or 0 without fencing.
+// The lease's one token is larger than all earlier tokens of each name, or 0 without fencing.
 void ModelUser::CheckTokens() {
-  const std::span<const std::int64_t> fences = engine().fences(id_);
-  Expect(fences.size() == names_.size(), Checker::kTokens, "not as many tokens as names");
-  token_ = fences.front();
+  token_ = engine().fence(id_);
   stage_.leases[std::string(engine().token(id_))].fence = token_;
   client_.NoteHeld({names_.front(), token_});
-  for (std::size_t i = 0; i < fences.size(); ++i) {
+  for (const std::string& name : names_) {
     if (!client_.fencing()) {
-      Expect(fences[i] == 0, Checker::kTokens, "a token without fencing");
+      Expect(token_ == 0, Checker::kTokens, "a token without fencing");
       continue;
     }
-    const bool known = stage_.IsKnown(names_[i], fences[i]);
+    const bool known = stage_.IsKnown(name, token_);
     ++(known ? happenings_.compared : happenings_.unknown);
-    const std::string wrong =
-        stage_.tokens.Finish(engine().token(id_), names_[i], fences[i], known, role_);
+    const std::string wrong = stage_.tokens.Finish(engine().token(id_), name, token_, known, role_);
     if (!wrong.empty()) stage_.findings.Add(Checker::kTokens, wrong);
     if (!known) stage_.history_broken = true;
-    if (known && role_.writes() && names_[i] == kHot &&
+    if (known && role_.writes() && name == kHot &&
         stage_.tokens.IsOfThisHistory(engine().token(id_))) {
-      OpenStore(fences[i]);
+      OpenStore(token_);
     }
   }
   if (role_.writes() && names_.front() == kHot) {

@@ -35,11 +35,11 @@ void SteadyHolder::Hold(LeaseId id) {
   open_ = true;
   nonce_ = engine.token(id);
   role_ = Role::Of(options_, engine.share(id).slot);
-  const std::span<const std::int64_t> fences = engine.fences(id);
-  stage_.leases[nonce_].fence = fences.front();
-  Say("is " + role_.Text() + " with token " + std::to_string(fences.front()) + " of");
+  const std::int64_t fence = engine.fence(id);
+  stage_.leases[nonce_].fence = fence;
+  Say("is " + role_.Text() + " with token " + std::to_string(fence) + " of");
   for (std::size_t i = 0; i < names_.size() && client_.fencing(); ++i) {
-    const std::string wrong = stage_.tokens.Finish(nonce_, names_[i], fences[i], true, role_);
+    const std::string wrong = stage_.tokens.Finish(nonce_, names_[i], fence, true, role_);
     if (!wrong.empty()) stage_.findings.Add(Checker::kTokens, wrong);
   }
   engine.Observe(id, this);

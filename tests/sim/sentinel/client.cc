@@ -44,7 +44,7 @@ void GroupClient::Hold(LeaseId id) {
   ++holds;
   ++link_->server().holds;
   ++site_.happenings.acquired;
-  const std::int64_t fence = engine().fences(id).front();
+  const std::int64_t fence = engine().fence(id);
   Say("gets " + names_.front() + " from " + link_->server().host.name + " with fence " +
       std::to_string(fence));
   engine().Observe(id, this);

@@ -208,15 +208,9 @@ static napi_value ValidFor(napi_env env, napi_callback_info call) {
 }
 
 static napi_value Fence(napi_env env, napi_callback_info call) {
-  napi_value arguments[2];
-  const Client* client = ReadArguments(env, call, 2, arguments);
-  const holdfast_lock lock = ReadLock(env, arguments[0]);
-  size_t length = 0;
-  char* name = ReadText(env, arguments[1], &length);
-
-  const uint64_t fence = holdfast_fence(client->library, lock, name, length);
-  free(name);
-  return MakeNumber(env, (double)fence);
+  napi_value lock = nullptr;
+  const Client* client = ReadArguments(env, call, 1, &lock);
+  return MakeNumber(env, (double)holdfast_fence(client->library, ReadLock(env, lock), nullptr, 0));
 }
 
 static napi_value Slot(napi_env env, napi_callback_info call) {

@@ -24,21 +24,16 @@ class Lock:
     """
 
     names: tuple[str, ...]
-    fence: int = 0  #: The fencing token. With several names, that of the first in byte order.
-    fences: dict[str, int]  #: The fencing token of each name.
+    fence: int = 0  #: The fencing token. It exceeds the earlier tokens of each of the names.
+    fences: dict[str, int]  #: Maps each name to `fence`, because all names have the same token.
     slot: int | None  #: The number of a permit, from 1. Fencing tokens rise only within a slot.
 
     def __init__(self, claim: Claim) -> None:
         self._claim = claim
         session = claim.session
         self.names = tuple(claim.names)
-        self.fence = session.fence(claim.number, None)
-        if len(self.names) == 1:
-            self.fences = {self.names[0]: self.fence}
-        else:
-            self.fences = {
-                name: session.fence(claim.number, encoded) for name, encoded in claim.names.items()
-            }
+        self.fence = session.fence(claim.number)
+        self.fences = dict.fromkeys(self.names, self.fence)
         may_be_permit = claim.is_attached or claim.options.max_holders != DEFAULT
         slot = session.slot(claim.number) if may_be_permit else 0
         self.slot = slot or None

@@ -183,8 +183,8 @@ class NativeSession(Session):
     def valid_ms(self, lock: c_uint64) -> int:
         return self._lib.holdfast_valid_ms(self._client, lock)
 
-    def fence(self, lock: c_uint64, name: bytes | None) -> int:
-        return self._lib.holdfast_fence(self._client, lock, name, len(name) if name else 0)
+    def fence(self, lock: c_uint64) -> int:
+        return self._lib.holdfast_fence(self._client, lock, None, 0)
 
     def slot(self, lock: c_uint64) -> int:
         return self._lib.holdfast_slot(self._client, lock)

@@ -176,8 +176,8 @@ class Session(ABC):
         """Returns how long the lock is certain to be held, or 0."""
 
     @abstractmethod
-    def fence(self, lock: c_uint64, name: bytes | None) -> int:
-        """Returns the fencing token of one of the lock's names, or of the first in byte order."""
+    def fence(self, lock: c_uint64) -> int:
+        """Returns the lock's fencing token."""
 
     @abstractmethod
     def slot(self, lock: c_uint64) -> int:

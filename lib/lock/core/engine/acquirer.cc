@@ -1,6 +1,7 @@
 #include "lock/core/engine/acquirer.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/assert.h"
@@ -24,16 +25,21 @@ Failure CancelledFailure(const char* summary = kClosedByUser) {
   return {.kind = Failure::Kind::kCancelled, .summary = summary};
 }
 
-// Sets the fencing token of each name to the largest counter among the nodes that granted the lock.
-// Returns whether all these nodes have returned the same counters (rule 3).
-bool SetFencingTokens(const Round& round) {
-  absl::InlinedVector<std::int64_t, 1>& fences = round.lease().fences;
+// Returns the counters that `node` has granted, one for each name.
+std::span<const std::int64_t> GrantedCounters(const Round& round, int node) {
+  const std::size_t name_count = round.lease().keys.size();
+  return std::span(round.counters).subspan(node * name_count, name_count);
+}
+
+// Sets the fencing token to the largest counter of all names, among the nodes that granted the
+// lock. Returns whether all these counters are the same (rule 3).
+bool SetFencingToken(const Round& round) {
+  std::int64_t& fence = round.lease().fence;
   bool agreed = true;
   for (const int node : round.votes.nodes_with(Vote::kGranted)) {
-    const auto counters = round.counters.begin() + node * fences.size();
-    for (std::size_t i = 0; i < fences.size(); ++i) {
-      agreed = agreed && (fences[i] == 0 || fences[i] == counters[i]);
-      fences[i] = std::max(fences[i], counters[i]);
+    for (const std::int64_t counter : GrantedCounters(round, node)) {
+      agreed = agreed && (fence == 0 || fence == counter);
+      fence = std::max(fence, counter);
     }
   }
   return agreed;
@@ -310,7 +316,7 @@ void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   if (call.stage == Stage::kAskingWithoutQueue || call.stage == Stage::kQueued) {
     permits_.KeepAgreedPermitSlot(round, now);
     if (context_.options.fencing) {
-      const bool counters_agree = SetFencingTokens(round);
+      const bool counters_agree = SetFencingToken(round);
       if (!counters_agree) {
         StartStage(call, Stage::kFinalisingFence, NewFenceRound(round), now);
         return;
@@ -352,8 +358,7 @@ Round& Acquirer::NewFenceRound(const Round& grants) {
   round.counters = grants.counters;
   round.skipped = context_.all_nodes();
   for (const int node : grants.votes.nodes_with(Vote::kGranted)) {
-    const auto counters = round.counters.begin() + node * lease.fences.size();
-    if (!std::equal(lease.fences.begin(), lease.fences.end(), counters)) round.skipped.reset(node);
+    if (std::ranges::min(GrantedCounters(grants, node)) < lease.fence) round.skipped.reset(node);
   }
   return round;
 }

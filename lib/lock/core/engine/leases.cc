@@ -105,7 +105,7 @@ Lease& Leases::New(std::span<const std::string> names, milliseconds ttl, Kind ki
   Lease& lease = pool_[number];
   lease.number = number;
   lease.keys.Assign(names, context_.options.key_prefix, context_.options.admission.tags);
-  lease.fences.assign(names.size(), 0);
+  lease.fence = 0;
   lease.on_nodes = {};
   lease.extension = {};
   lease.repair = {};

@@ -14,7 +14,7 @@ namespace {
 
 LockEvent EventOf(const std::string& name, const Lease& lease) {
   return {.name = name,
-          .fence = static_cast<std::uint64_t>(lease.fences.front()),
+          .fence = static_cast<std::uint64_t>(lease.fence),
           .waited = lease.times.waited,
           .held = lease.times.held};
 }

@@ -68,7 +68,8 @@ local function serve_shared(waiter, proposed_fence)
     return false
   end
   redis.call('ZREM', queue_key, waiter.entry)  -- ZREM comes first, since a server with full memory allows it.
-  local fence = add_holder(nonce, waiter.owner, waiter.ttl_ms, proposed_fence, limit, free_slots[1])
+  local fence = next_fence(proposed_fence, waiter.ttl_ms)
+  add_holder(nonce, waiter.owner, waiter.ttl_ms, fence, limit, free_slots[1])
   local holders = get_holders()
   if notify(waiter.client, nonce, grant_text(fence, free_slots)) then
     return limit == 0 or holders.count < limit

@@ -1,7 +1,7 @@
 -- Grants the lock at `lock_key` to a reader, or grants one of its permits. `limit` is the number of permits, or 0 for a
 -- reader. Permits are numbered from 1 to `limit`, and a permit's number is called its slot.
 --
--- Takes:   NO_FENCE, now_ms, write_counter(), next_fence(), get_holders(), is_held_by_other_kind(), writer_block_ms()
+-- Takes:   NO_FENCE, now_ms, write_counter(), get_holders(), is_held_by_other_kind(), writer_block_ms()
 -- Defines: find_free_slots(), add_holder(), grant_text()
 
 -- Returns the numbers (slots) of free permits, of which the new holder gets the first, or nil if it must wait.
@@ -30,18 +30,16 @@ local function find_free_slots(limit, slot)
   return nil
 end
 
--- Adds a reader or a permit holder to the lock, and returns its fencing token as text. `slot` is the number of the
--- permit to grant, or 0 for a reader.
-local function add_holder(nonce, owner, ttl_ms, proposed_fence, limit, slot)
-  local fence = next_fence(proposed_fence, ttl_ms)
+-- Adds a reader or a permit holder to the lock. `fence` is a result of next_fence(). `slot` is the number of the permit
+-- to grant, or 0 for a reader.
+local function add_holder(nonce, owner, ttl_ms, fence, limit, slot)
   assert(fence, 'a fencing counter has reached the end of its range')
-  if proposed_fence ~= NO_FENCE then
+  if fence ~= NO_FENCE then
     write_counter(fence)
   end
   local holders = get_holders()
   holders.limit = limit
   holders.put(nonce, {fence = fence, expiry_ms = now_ms + ttl_ms, slot = slot, owner = owner})
-  return fence
 end
 
 -- Returns the text that reports a grant to its client: "fence,granted slot,further free slot,...".

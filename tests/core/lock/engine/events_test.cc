@@ -23,7 +23,7 @@ TEST_F(EventsTest, AcquiredTellsTheTokenAndHowLongItTook) {
   h_.Acquire({}, {"a", "b"});
   EXPECT_EQ(stats().waiting, 1U);
   h_.Advance(30ms);
-  for (const int node : {0, 1}) h_.Answer(node, {"OK", ":70", ":80"});
+  for (const int node : {0, 1}) h_.Answer(node, {"OK", ":70", ":70"});
   EXPECT_THAT(log_.Take(), ElementsAre("acquired a, b/70: 30 ms, attempts 1"));
   EXPECT_EQ(stats().acquired, 1U);
   EXPECT_EQ(stats().held, 1U);

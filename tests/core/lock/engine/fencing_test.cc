@@ -20,7 +20,7 @@ TEST(FencingTest, CounterThatAQuorumAgreesOnIsTheTokenAtOnce) {
   h.Grant(1, ":70");
   h.Grant(2, ":70");
   ASSERT_TRUE(h.acquired());
-  EXPECT_THAT(h.engine()->fences(h.id()), ElementsAre(70));
+  EXPECT_EQ(h.engine()->fence(h.id()), 70);
   EXPECT_EQ(h.Waiting(0) + h.Waiting(1) + h.Waiting(2), "") << "no second round trip";
   EXPECT_EQ(h.engine()->GetStats().final_in_one_round_trip, 1U);
   EXPECT_EQ(h.engine()->GetStats().finalised, 0U);
@@ -39,7 +39,7 @@ TEST(FencingTest, LateGrantWithALargerCounterDoesNotChangeTheToken) {
   h.Grant(0, ":70");
   h.Grant(1, ":70");
   h.Grant(2, ":99");
-  EXPECT_THAT(h.engine()->fences(h.id()), ElementsAre(70));
+  EXPECT_EQ(h.engine()->fence(h.id()), 70);
   h.Release(h.id());
   EXPECT_EQ(h.At(2).arguments.at(2), "70");
 }
@@ -119,7 +119,7 @@ TEST(FencingTest, CounterFarAheadOfTheClockDoesNotSpoilTheHints) {
   h.SetUnixMicros(5'000);
   h.Acquire();
   h.Grant(0, ":" + std::to_string(day_us + 5'000));
-  EXPECT_THAT(h.engine()->fences(h.id()), ElementsAre(day_us + 5'000)) << "a token all the same";
+  EXPECT_EQ(h.engine()->fence(h.id()), day_us + 5'000) << "a token all the same";
   h.Release(h.id());
   h.Deleted(0);
   h.Advance(1ms);
@@ -137,7 +137,7 @@ TEST(FencingTest, SwitchedOffAsksForNoTokens) {
   EXPECT_EQ(HintAt(h, 0), "0");
   for (int node = 0; node < 3; ++node) h.Grant(node, ":0");
   ASSERT_TRUE(h.acquired());
-  EXPECT_THAT(h.engine()->fences(h.id()), ElementsAre(0));
+  EXPECT_EQ(h.engine()->fence(h.id()), 0);
   EXPECT_EQ(h.engine()->GetStats().final_in_one_round_trip, 0U);
   h.Release(h.id());
   EXPECT_EQ(h.At(0).arguments.at(2), "0");
@@ -164,7 +164,7 @@ TEST(FencingTest, AcquireShowsTheNodesPass) {
 TEST(FencingTest, TokenOfALockTakenOverIsUnknown) {
   Connected h(1);
   const LeaseId id = h.Attach(std::string(32, 'a'));
-  EXPECT_THAT(h.engine()->fences(id), ElementsAre(0));
+  EXPECT_EQ(h.engine()->fence(id), 0);
   h.Release(id);
   EXPECT_THAT(h.At(0).arguments.at(2), StartsWith("-60000."));
 }

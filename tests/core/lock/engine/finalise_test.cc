@@ -49,7 +49,7 @@ TEST_F(FinaliseTest, SucceedsOnlyWhenAllOfThemHave) {
   EXPECT_FALSE(h_.done());
   h_.Final(2);
   ASSERT_TRUE(h_.acquired());
-  EXPECT_THAT(h_.engine()->fences(h_.id()), ElementsAre(9));
+  EXPECT_EQ(h_.engine()->fence(h_.id()), 9);
   EXPECT_EQ(h_.engine()->GetStats().finalised, 1U);
   EXPECT_EQ(h_.engine()->GetStats().final_in_one_round_trip, 0U);
 }
@@ -61,7 +61,7 @@ TEST_F(FinaliseTest, GrantsThatComeMeanwhileChangeNeitherTokenNorQuorum) {
   EXPECT_FALSE(h_.done()) << "another quorum could give two holders one token";
   h_.Final(0);
   h_.Final(2);
-  EXPECT_THAT(h_.engine()->fences(h_.id()), ElementsAre(9));
+  EXPECT_EQ(h_.engine()->fence(h_.id()), 9);
   EXPECT_EQ(h_.Waiting(3) + h_.Waiting(4), "");
 }
 

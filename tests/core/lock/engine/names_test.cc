@@ -29,18 +29,19 @@ TEST(SeveralNamesTest, GoToEachNodeInOneRequest) {
                                         "lock:b", "holdfast:fence:lock:b"));
 }
 
-TEST(SeveralNamesTest, HaveATokenEach) {
+TEST(SeveralNamesTest, TokenIsFinalAtOnceIfAllCountersAgree) {
   Connected h(3);
   h.Acquire({}, {"a", "b"});
-  h.Answer(0, {"OK", ":5", ":60"});
-  h.Answer(1, {"OK", ":5", ":60"});
+  h.Answer(0, {"OK", ":60", ":60"});
+  h.Answer(1, {"OK", ":60", ":60"});
   ASSERT_TRUE(h.acquired());
-  EXPECT_THAT(h.engine()->fences(h.id()), ElementsAre(5, 60));
+  EXPECT_EQ(h.Waiting(0) + h.Waiting(1), "");
+  EXPECT_EQ(h.engine()->fence(h.id()), 60);
   h.Release(h.id());
-  EXPECT_THAT(h.At(0).arguments, ElementsAre(h.At(0).nonce(), "3600000", "5", "60"));
+  EXPECT_THAT(h.At(0).arguments, ElementsAre(h.At(0).nonce(), "3600000", "60", "60"));
 }
 
-TEST(SeveralNamesTest, TokensAreMadeFinalWhenAnyOfThemDiffers) {
+TEST(SeveralNamesTest, LargestCounterOfAllNamesIsMadeFinalForEach) {
   Connected h(3);
   h.Acquire({}, {"a", "b"});
   h.Answer(0, {"OK", ":5", ":70"});
@@ -50,18 +51,28 @@ TEST(SeveralNamesTest, TokensAreMadeFinalWhenAnyOfThemDiffers) {
     return std::vector(h.At(node).arguments.begin() + 2, h.At(node).arguments.end());
   };
   ASSERT_EQ(h.Waiting(0) + h.Waiting(1), "finalisefinalise");
-  EXPECT_THAT(arguments(0), ElementsAre("5", "6", "70", "70"));
-  EXPECT_THAT(arguments(1), ElementsAre("6", "6", "60", "70"));
+  EXPECT_THAT(arguments(0), ElementsAre("5", "70", "70", "70"));
+  EXPECT_THAT(arguments(1), ElementsAre("6", "70", "60", "70"));
   h.Final(0);
   h.Final(1);
-  EXPECT_THAT(h.engine()->fences(h.id()), ElementsAre(6, 70));
+  EXPECT_EQ(h.engine()->fence(h.id()), 70);
 }
 
-TEST(SeveralNamesTest, NodeThatHasAllTokensAlreadyIsNotAsked) {
+// A node answers so to a repeated request, if it has lost one of the locks in between.
+TEST(SeveralNamesTest, OnlyNodeMustStoreTheTokenIfItsCountersDiffer) {
+  Connected h(1);
+  h.Acquire({}, {"a", "b"});
+  h.Answer(0, {"OK", ":5", ":6"});
+  EXPECT_FALSE(h.done());
+  h.Final(0);
+  EXPECT_EQ(h.engine()->fence(h.id()), 6);
+}
+
+TEST(SeveralNamesTest, NodeThatHasTheTokenForAllNamesIsNotAsked) {
   Connected h(3);
   h.Acquire({}, {"a", "b"});
-  h.Answer(0, {"OK", ":5", ":70"});
-  h.Answer(1, {"OK", ":5", ":71"});
+  h.Answer(0, {"OK", ":70", ":70"});
+  h.Answer(1, {"OK", ":71", ":71"});
   EXPECT_EQ(h.Waiting(0), "finalise");
   EXPECT_EQ(h.Waiting(1), "");
 }
@@ -88,7 +99,7 @@ TEST(SeveralNamesTest, RefusalWithAPlaceThatIsNoneNamesNothing) {
 TEST(SeveralNamesTest, AreExtendedTogether) {
   Connected h(1);
   h.Acquire({}, {"a", "b"});
-  h.Answer(0, {"OK", ":5", ":70"});
+  h.Answer(0, {"OK", ":70", ":70"});
   h.Extend(h.id(), 10s);
   EXPECT_THAT(h.At(0).keys, ElementsAre("holdfast:guard", "lock:a", "lock:b"));
   EXPECT_THAT(h.At(0).arguments.at(3), EngineHarness::kConfig);

@@ -23,7 +23,7 @@ TEST(PermitTest, OnlyGrantsOfOneSlotCountTogether) {
   h.Slot(2, "7,2");
   ASSERT_TRUE(h.acquired());
   EXPECT_EQ(h.slot(), 2);
-  EXPECT_EQ(h.engine()->fences(h.id())[0], 7);
+  EXPECT_EQ(h.engine()->fence(h.id()), 7);
 }
 
 TEST(PermitTest, ANodeWithAnotherSlotIsToldAndConfirmsNothing) {

@@ -15,7 +15,7 @@ TEST(ReaderTest, AReaderIsALeaseWithScriptsOfItsOwn) {
   EXPECT_EQ(h.Asked(0, Arg::kNames), "2");
   EXPECT_EQ(h.Asked(0, Arg::kLimit), "0");
   EXPECT_EQ(h.Asked(0, Arg::kPlace), "");
-  for (int node = 0; node < 3; ++node) h.Answer(node, {"OK", ":7", ":8"});
+  for (int node = 0; node < 3; ++node) h.Answer(node, {"OK", ":7", ":7"});
   h.Extend(h.id(), 5s);
   ASSERT_EQ(h.Waiting(0), "share_extend");
   EXPECT_EQ(h.Asked(0, Arg::kTtl), "5000");
@@ -25,7 +25,7 @@ TEST(ReaderTest, AReaderIsALeaseWithScriptsOfItsOwn) {
   h.Release(h.id());
   ASSERT_EQ(h.Waiting(0), "share_release");
   EXPECT_EQ(h.Asked(0, Arg::kFence), "7");
-  EXPECT_GT(std::stoll(h.Asked(0, Arg::kHint)), 8) << "and a hint";
+  EXPECT_GT(std::stoll(h.Asked(0, Arg::kHint)), 7) << "and a hint";
   h.AnswerAll(h.kDeleted);
   EXPECT_TRUE(h.released().value().ok());
 }

@@ -276,7 +276,7 @@ TEST(ReleaseTest, RepeatsNoAttemptThatHasAQuorum) {
     h.Busy(0, "me:1");
     if (finalises) h.Final(2);
     ASSERT_TRUE(h.acquired()) << finalises;
-    EXPECT_EQ(h.engine()->fences(h.id()).front(), 3);
+    EXPECT_EQ(h.engine()->fence(h.id()), 3);
     EXPECT_EQ(h.Waiting(1), "");
   }
 }

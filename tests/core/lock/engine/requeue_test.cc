@@ -122,7 +122,7 @@ TEST_F(RequeueWithoutFencingTest, AGrantWithACounterCounts) {
   Tell(0, "5");
   Tell(1, "6");
   ASSERT_TRUE(h_.acquired());
-  EXPECT_EQ(h_.engine()->fences(h_.id()).front(), 0);
+  EXPECT_EQ(h_.engine()->fence(h_.id()), 0);
 }
 
 TEST_F(RequeueTest, ANodeWhoseAdmissionFollowsItsSubscriptionGetsARequestAtOnce) {

@@ -84,7 +84,7 @@ TEST_F(QueueTest, NoticesOfAQuorumAreTheLock) {
   EXPECT_FALSE(h_.done());
   Tell(2);
   ASSERT_TRUE(h_.acquired());
-  EXPECT_THAT(h_.engine()->fences(h_.id()), ::testing::ElementsAre(5));
+  EXPECT_EQ(h_.engine()->fence(h_.id()), 5);
   h_.engine()->Observe(h_.id(), &h_);
   EXPECT_LT(h_.valid_until(), asked + 10s) << "the validity counts from the request";
   EXPECT_EQ(h_.Waiting(0) + h_.Waiting(1) + h_.Waiting(2), "") << "and takes no further call";
@@ -662,7 +662,7 @@ TEST_F(QueueTest, TheReplyToAReleaseMayNotifyTheNextCallerOfTheClient) {
   EXPECT_EQ(h_.engine()->GetStats().held, 0U);
   h_.AnswerText(1, notice);
   EXPECT_EQ(h_.engine()->GetStats().held, 1U);
-  EXPECT_THAT(h_.engine()->fences(h_.id()), ::testing::ElementsAre(6));
+  EXPECT_EQ(h_.engine()->fence(h_.id()), 6);
 }
 
 // The timer of the old attempt would end the new one, which waits for its answers.

@@ -132,7 +132,7 @@ TEST_F(ClusterLocksTest, SeveralNamesAreTakenAllOrNone) {
   EXPECT_THAT(one->Release(), IsOk());
   const auto all = other_.Acquire({"c", "a", "b"}, kContend);
   ASSERT_THAT(all, IsOk());
-  EXPECT_THAT(all->fences(), SizeIs(3));
+  EXPECT_THAT(all->fences(), ElementsAre(all->fence(), all->fence(), all->fence()));
   for (const std::string name : {"a", "b", "c"}) {
     EXPECT_THAT(client_.Acquire(name), FailsAs(IsHeldByOther));
   }

@@ -111,7 +111,7 @@ void KeepingScene::CutAllConnections() {
 
 void KeepingScene::OnAcquired(LeaseId id) {
   token_ = client_.engine().token(id);
-  stage_.leases[token_].fence = client_.engine().fences(id).front();
+  stage_.leases[token_].fence = client_.engine().fence(id);
   stage_.leases[token_].Prolong(world_.now() + options_.ttl);
   client_.keys().LetExpire(token_);
   if (obstacle_ == Obstacle::kCutOffMasters) {

@@ -137,7 +137,7 @@ class FakeSession(Session):
         entry = self._find(lock)
         return int(entry.valid_ms) if entry else 0
 
-    def fence(self, lock: c_uint64, name: bytes | None) -> int:
+    def fence(self, lock: c_uint64) -> int:
         entry = self._find(lock)
         return entry.fence if entry else 0
 

@@ -241,6 +241,7 @@ inline Reply::Iterator Reply::end() const { return {this, size()}; }
 /// @cond
 // A partial specialization, so that a program's own full one takes precedence.
 template <std::same_as<holdfast::Reply> Reply>
+// NOLINTNEXTLINE(bugprone-std-namespace-modification)
 struct std::formatter<Reply, char> : std::formatter<std::string_view, char> {
   template <class Context>
   auto format(const Reply& reply, Context& context) const {

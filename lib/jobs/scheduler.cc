@@ -7,10 +7,12 @@
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/thread_pool.hpp>
+#include <span>
 #include <system_error>
 
 #include "base/status.h"
 #include "holdfast/co_scheduler.h"
+#include "holdfast/detail/thread_hold.h"
 #include "jobs/in_process.h"
 #include "jobs/job_table.h"
 #include "lock/client_state.h"
@@ -30,6 +32,7 @@ class SchedulerState {
                                          AdminCalls::StateOf(client_).options())) {}
 
   JobTable& jobs() { return *jobs_; }
+  const BlockingClient& client() const { return client_; }
   absl::Status CheckClientIsOpen() const { return AdminCalls::StateOf(client_).CheckOpen(); }
 
   absl::Status Run(const std::stop_token& stop) {
@@ -108,8 +111,15 @@ Scheduler::~Scheduler() {
 absl::Status Scheduler::AddJob(const std::string& job, CronTimes times,
                                detail::StatusCall<JobRun> call, const JobOptions& options) {
   RETURN_IF_ERROR(state_->CheckClientIsOpen());
-  auto blocking = [call = std::move(call)](const asio::any_io_executor&, const JobRun& run,
-                                           detail::Completion<detail::CallEnd> done) mutable {
+  const void* const client = &detail::AdminCalls::StateOf(state_->client());
+  auto with_hold = [call = std::move(call), client,
+                    has_lock = options.overlap != Overlap::kAllow](const JobRun& run) mutable {
+    const detail::ThreadHold hold(client,
+                                  has_lock ? run.held().names() : std::span<const std::string>());
+    return call(run);
+  };
+  auto blocking = [call = std::move(with_hold)](const asio::any_io_executor&, const JobRun& run,
+                                                detail::Completion<detail::CallEnd> done) mutable {
     done(detail::CallCatching(call, run));
   };
   return state_->jobs().Add(job, std::move(times), std::move(blocking), options);

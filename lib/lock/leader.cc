@@ -20,6 +20,7 @@
 #include "holdfast/co_leader.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/detail/held_call.h"
+#include "holdfast/detail/thread_hold.h"
 #include "holdfast/held.h"
 #include "holdfast/options.h"
 #include "holdfast/stats.h"
@@ -138,7 +139,10 @@ absl::Status CampaignUntilStopped(const BlockingClient& client, detail::Candidat
     if (!lock.ok()) return stop.stop_requested() ? absl::OkStatus() : lock.status();
     std::optional<detail::Candidate::LeaderTerm> leader_term(std::in_place, candidate, Held(*lock),
                                                              stop);
-    absl::Status result = detail::AsResultOfFunction(function(leader_term->term()));
+    const absl::Status result = [&] {
+      const detail::ThreadHold hold(client, *lock, candidate.acquire_options());
+      return detail::AsResultOfFunction(function(leader_term->term()));
+    }();
     const bool should_campaign_again = leader_term->ShouldCampaignAgain();
     leader_term.reset();
     lock->Release().IgnoreError();

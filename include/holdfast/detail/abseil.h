@@ -23,6 +23,7 @@
 // letters.
 template <std::same_as<absl::string_view> Text>
   requires(!std::same_as<Text, std::string_view>)
+// NOLINTNEXTLINE(bugprone-std-namespace-modification)
 struct std::formatter<Text, char> : std::formatter<std::string_view, char> {
   template <class Context>
   auto format(Text text, Context& context) const {
@@ -31,6 +32,7 @@ struct std::formatter<Text, char> : std::formatter<std::string_view, char> {
 };
 
 template <std::same_as<absl::Status> Status>
+// NOLINTNEXTLINE(bugprone-std-namespace-modification)
 struct std::formatter<Status, char> : std::formatter<std::string_view, char> {
   template <class Context>
   auto format(const Status& status, Context& context) const {

@@ -8,6 +8,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "holdfast/detail/standard.h"
+// Asio comes second, because its error under an old standard says less.
 #include "asio/awaitable.hpp"
 #include "asio/bind_cancellation_slot.hpp"
 #include "asio/co_spawn.hpp"

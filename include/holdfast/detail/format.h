@@ -61,6 +61,7 @@ std::string EnumeratorName(Enum value, std::index_sequence<kNumbers...> /*number
 }  // namespace holdfast
 
 template <holdfast::detail::PublicEnum Enum>
+// NOLINTNEXTLINE(bugprone-std-namespace-modification)
 struct std::formatter<Enum, char> : std::formatter<std::string_view, char> {
   template <class Context>
   auto format(Enum value, Context& context) const {

@@ -143,5 +143,18 @@ TEST_F(SelfWaitTest, ANewThreadIsNotTheOneThatHasEnded) {
   std::thread([&] { ExpectWaits(client_); }).join();
 }
 
+TEST_F(SelfWaitTest, ALeaderAndAScheduledJobHoldTheirOwnLock) {
+  EXPECT_THAT(Leader(client_, "leader").Run([this] { ExpectRefused("leader"); }), IsOk());
+  std::atomic<bool> has_run = false;
+  Scheduler scheduler(client_);
+  const auto job = [&] {
+    ExpectRefused("job");
+    has_run = true;
+  };
+  ASSERT_THAT(scheduler.Add("job", *CronTimes::Every(1s), job), IsOk());
+  ASSERT_THAT(scheduler.Start(), IsOk());
+  EXPECT_TRUE(Eventually([&] { return has_run.load(); }));
+}
+
 }  // namespace
 }  // namespace holdfast::testing::self_wait_test

@@ -76,7 +76,7 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
                 "the lock would be released before the returned coroutine or future is done: "
                 "await it inside the function. For work that needs no lock, return it inside a "
                 "struct");
-  Names names(state->channel(std::as_const(args)...));
+  Names names = detail::NamesOfCall(state->channel, args...);
   auto acquire = detail::AcquireForCall(state->client, std::move(names), state->options);
   auto lock = co_await std::move(acquire);
   if (!lock.ok()) co_return lock.status();

@@ -14,6 +14,7 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -66,6 +67,14 @@ class CoScheduler {
   absl::Status Add(const std::string& job, CronTimes times, Function function,
                    JobOptions options = {}) {
     return AddJob(job, std::move(times), detail::ToAsyncCall<JobRun>(std::move(function)), options);
+  }
+
+  // Does not compile, because a schedule can be invalid. Create it with `CronTimes::Parse` or
+  // `CronTimes::Every`, check the result, and pass `*times`.
+  template <class Times, class Function>
+    requires(!std::is_convertible_v<Times, CronTimes>)
+  absl::Status Add(const std::string&, Times&&, Function, JobOptions = {}) {
+    return detail::RefuseSchedule<Times>();
   }
 
   // Removes a job from this scheduler, as `Scheduler::Remove` does, and returns false if there is

@@ -6,10 +6,15 @@
 #include <holdfast/co_scheduler.h>
 #include <holdfast/sync.h>
 
+#include <chrono>
 #include <functional>
 #include <future>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <shared_mutex>
+#include <string>
+#include <string_view>
 #include <system_error>
 #include <variant>
 #include <vector>
@@ -40,6 +45,8 @@ constexpr auto kJob = [] {};
 asio::awaitable<int> Ship(int order);
 asio::awaitable<void> Report();
 Task OtherTask(const holdfast::Held& held);
+
+using namespace std::chrono_literals;
 
 using holdfast::Atomize;
 using holdfast::CoAtomize;
@@ -85,6 +92,29 @@ asio::awaitable<void> MakeNoMistake(const holdfast::BlockingClient& client,
   const auto ship_each = CoAtomize(async, kChannel, config.atomize, Ship);
   (co_await ship_each(42)).IgnoreError();
   (co_await CoRunOnce(async, "a", {}, Report)).IgnoreError();
+}
+
+void DiscardALock(const holdfast::BlockingClient& client) {
+  client.Acquire("a");  // warns: nodiscard
+}
+
+// What a new user writes without reading the headers.
+void GuessRight(const holdfast::BlockingClient& client, holdfast::Scheduler& scheduler,
+                holdfast::CronTimes times, holdfast::LeaderOptions options) {
+  holdfast::BlockingClient::Create({.nodes = {"redis://a", "redis://b"}}).IgnoreError();
+  client.Acquire(std::string_view("a")).IgnoreError();
+  client.Acquire({"a", "b"}).IgnoreError();
+  client.Acquire(std::vector<std::string>{"a", "b"}).IgnoreError();
+  const auto pass_on = [](std::unique_ptr<int> owned) { return owned; };
+  Atomize(client, {"a", "b"}, pass_on)(std::make_unique<int>()).IgnoreError();
+  holdfast::Mutex mutex(client, "a");
+  const std::unique_lock writing(mutex, 1.5s);
+  holdfast::SharedMutex shared(client, "b");
+  const std::shared_lock reading(shared, std::chrono::system_clock::now() + 1s);
+  scheduler.Add("a", times, kJob).IgnoreError();
+  scheduler.Add("b", std::ref(times), kJob).IgnoreError();
+  const holdfast::Leader with_options(client, "a", options);
+  const holdfast::Leader with_braces(client, "b", {.ttl = 5s});
 }
 
 struct Invoice;
@@ -150,5 +180,22 @@ void PassJobs(holdfast::Scheduler& scheduler, holdfast::CoScheduler& co_schedule
   scheduler.Add("a", times, kPlain).IgnoreError();            // fails: must take no arguments
   co_scheduler.Add("a", times, CoCount).IgnoreError();        // fails: must take no arguments
   co_scheduler.Add("a", times, kJob).IgnoreError();           // fails: use holdfast::Scheduler
+}
+
+void GuessWrong(const absl::StatusOr<holdfast::BlockingClient>& created) {
+  const holdfast::BlockingClient& client = *created;
+  Atomize(created, "a", kJob);                        // fails: then pass .client
+  Atomize(created, kChannel, {.wait = 60s}, kPlain);  // fails: then pass .client
+  Atomize(client, "a", 60s, kJob);                    // fails: name the limit
+  Atomize(client, kPlain, kPlain)(42).IgnoreError();  // fails: must return a string
+  RunOnce(client, "a", kJob);                         // fails: pass the scheduled time
+  const holdfast::Leader leader(client, "a", kJob);   // fails: to leader.Run()
+}
+
+void GuessASchedule(holdfast::Scheduler& scheduler, holdfast::CoScheduler& co_scheduler) {
+  const auto unchecked = holdfast::CronTimes::Every(30s);
+  scheduler.Add("a", "0 3 * * *", kJob).IgnoreError();  // fails: then pass .times
+  scheduler.Add("a", unchecked, kJob).IgnoreError();    // fails: then pass .times
+  co_scheduler.Add("a", 30s, Report).IgnoreError();     // fails: then pass .times
 }
 #endif

@@ -115,6 +115,20 @@ auto ToChannel(Channel channel) {
   }
 }
 
+// Returns the names that a call with `args` locks.
+template <class Channel, class... Args>
+Names NamesOfCall(const Channel& channel, const Args&... args) {
+  constexpr bool kReturnsNames = std::is_constructible_v<Names, decltype(channel(args...))>;
+  static_assert(kReturnsNames,
+                "the function that names the lock must return a string or a "
+                "std::vector<std::string>, such as `\"order:\" + std::to_string(id)`");
+  if constexpr (kReturnsNames) {
+    return Names(channel(args...));
+  } else {
+    return "";  // Prevents a second error.
+  }
+}
+
 template <class AnyClient, class Channel, class Function>
 struct Decoration {
   AnyClient client;
@@ -148,7 +162,7 @@ HeldResult<Function, Args...> CallUnderLock(
                 "function, or pass the call of Atomize or RunOnce to std::async. For work that "
                 "needs no lock, return the future inside a struct");
   using Result = HeldResult<Function, Args...>;
-  const Names names(state.channel(std::as_const(args)...));
+  const Names names = detail::NamesOfCall(state.channel, args...);
   absl::StatusOr<BlockingLock> lock = AcquireForThread(state.client, names, state.options, cancel);
   if (!lock.ok()) return lock.status();
 #if defined(__cpp_exceptions)

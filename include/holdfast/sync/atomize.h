@@ -19,12 +19,14 @@
 #define HOLDFAST_SYNC_ATOMIZE_H_
 
 #include <chrono>
+#include <concepts>
 #include <memory>
 #include <stop_token>
 #include <type_traits>
 #include <utility>
 
 #include "holdfast/detail/abseil.h"
+#include "holdfast/detail/always_false.h"
 #include "holdfast/detail/held_call.h"
 #include "holdfast/held.h"
 #include "holdfast/names.h"
@@ -256,6 +258,21 @@ template <class Function>
                                                                   Function function) {
   return detail::MakeAtomized(std::move(client), detail::FixedChannel{std::move(options.channel)},
                               options, std::move(function));
+}
+
+// Does not compile, because a duration alone could be the wait or the TTL. Pass `{.wait = 60s}`.
+template <class Channel = Names, class Rep, class Period, class Function>
+auto Atomize(const BlockingClient&, Channel, std::chrono::duration<Rep, Period>, Function) {
+  static_assert(detail::kAlwaysFalse<Function>,
+                "name the limit, as in {.wait = 60s} or {.ttl = 10s}");
+}
+
+// Does not compile, because the result of `BlockingClient::Create` may be an error. Check it, and
+// pass `*client`.
+template <std::same_as<absl::StatusOr<BlockingClient>> Created, class Channel = Names,
+          class Limits = AtomizeLimits, class Function = int>
+auto Atomize(const Created&, Channel, Limits, Function = {}) {
+  static_assert(detail::kAlwaysFalse<Created>, "check client.ok(), and then pass *client");
 }
 
 }  // namespace holdfast

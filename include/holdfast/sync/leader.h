@@ -16,9 +16,11 @@
 #include <memory>
 #include <stop_token>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "holdfast/detail/abseil.h"
+#include "holdfast/detail/always_false.h"
 #include "holdfast/detail/status_call.h"
 #include "holdfast/options.h"
 #include "holdfast/stats.h"
@@ -74,6 +76,16 @@ class Leader {
   // Creates a candidate for the election `name`. The candidate does nothing until you call Run() or
   // Start(). The leader holds the lock `name`, so `BlockingClient::Inspect` tells who leads.
   Leader(BlockingClient client, std::string name, LeaderOptions options = {});
+
+  // Does not compile, because a Leader gets its function later. Pass it to Run() or Start().
+  template <class Function>
+    requires(!std::is_convertible_v<Function, LeaderOptions>)
+  Leader(BlockingClient client, std::string name, Function&&)
+      : Leader(std::move(client), std::move(name)) {
+    static_assert(detail::kAlwaysFalse<Function>,
+                  "the third argument is LeaderOptions, such as {.ttl = 10s}. Pass your function "
+                  "to leader.Run() or leader.Start()");
+  }
 
   // Calls Stop(), and so waits for the leader's function to return.
   ~Leader();

@@ -19,6 +19,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "holdfast/detail/always_false.h"
 #include "holdfast/detail/held_call.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
@@ -139,6 +140,15 @@ auto RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions 
   if (result.ok()) return result;
   return decltype(result)(detail::AdminCalls::RecordIfRefused(
       client, job, detail::ToFiring(options), detail::StatusOf(result)));
+}
+
+// Does not compile, because only the scheduled time tells the hosts which calls are the same run.
+// Pass `{.instant = due}` before the function.
+template <class Job, class Function>
+auto RunOnce(const BlockingClient&, const Job&, const Function&) {
+  static_assert(detail::kAlwaysFalse<Function>,
+                "pass the scheduled time of the run, as in RunOnce(client, job, {.instant = due}, "
+                "function). If each host has its own timer, pass {.instant = now, .apart = 30s}");
 }
 
 }  // namespace holdfast

@@ -22,12 +22,14 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "holdfast/admin.h"
 #include "holdfast/cron.h"
 #include "holdfast/detail/abseil.h"
+#include "holdfast/detail/always_false.h"
 #include "holdfast/detail/status_call.h"
 #include "holdfast/held.h"
 #include "holdfast/options.h"
@@ -37,6 +39,15 @@ namespace holdfast {
 
 namespace detail {
 class SchedulerState;
+
+template <class Times>
+absl::Status RefuseSchedule() {
+  static_assert(
+      kAlwaysFalse<Times>,
+      "create the schedule with CronTimes::Parse(\"0 3 * * *\") or CronTimes::Every(30s), "
+      "check times.ok(), and then pass *times");
+  return absl::OkStatus();
+}
 }  // namespace detail
 
 // The options of one job of a Scheduler. All hosts must have the same options for a job, except
@@ -251,6 +262,14 @@ class Scheduler {
                    JobOptions options = {}) {
     return AddJob(job, std::move(times), detail::ToStatusCall<JobRun>(std::move(function)),
                   options);
+  }
+
+  // Does not compile, because a schedule can be invalid. Create it with `CronTimes::Parse` or
+  // `CronTimes::Every`, check the result, and pass `*times`.
+  template <class Times, class Function>
+    requires(!std::is_convertible_v<Times, CronTimes>)
+  absl::Status Add(const std::string&, Times&&, Function, JobOptions = {}) {
+    return detail::RefuseSchedule<Times>();
   }
 
   // Removes a job from this scheduler, and returns false if there is no such job. A run in progress

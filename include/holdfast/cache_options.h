@@ -49,7 +49,7 @@ struct CacheCodec {
 
   // Returns the value for the bytes that were read from Redis, or an error if they are invalid. The
   // result may be an absl::StatusOr<std::string> or a std::expected<std::string, absl::Status>.
-  std::function<detail::Returned<std::string>(std::string_view stored)> decode = {};
+  detail::StatusOrFunction<std::function, std::string, std::string_view> decode = {};
 };
 
 // The settings of a cache. `Cache::Create` fails with kInvalidArgument if one is out of range.

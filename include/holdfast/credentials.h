@@ -52,7 +52,7 @@ struct Credentials {
 //   call, and a new connection waits at most 100 ms before it tries the last good result. Calls for
 //   different servers may overlap, and a call may outlast the client. So the function must be
 //   thread-safe, and own what it uses. A call that hangs for a minute is abandoned.
-using CredentialsProvider = std::function<detail::Returned<Credentials>(const Endpoint& server)>;
+using CredentialsProvider = detail::StatusOrFunction<std::function, Credentials, const Endpoint&>;
 
 // Returns a CredentialsProvider that reads the password from a file, such as a Kubernetes secret.
 // It reads the file again at each call, so the client picks up a rotated password. A line end after

@@ -76,8 +76,8 @@ struct FencedSet {
 // Returns a Redis command that sets a key, unless a newer holder of the lock has already written
 // it. The command is a list of arguments, which you can send with `Execute` or with any other Redis
 // client. It is an EVAL with the whole script (2 KB), so it works even if the server has not cached
-// the script. Reply: an array of two integers. The first is 1 if the value was written, and 0 if
-// your fencing
+// the script.
+// Reply: an array of two integers. The first is 1 if the value was written, and 0 if your fencing
 //   token was too old. The second is the newest fencing token of the key.
 std::vector<std::string> FencedSetCommand(const FencedSet& write);
 

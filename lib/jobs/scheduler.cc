@@ -114,8 +114,8 @@ absl::Status Scheduler::AddJob(const std::string& job, CronTimes times,
   const void* const client = &detail::AdminCalls::StateOf(state_->client());
   auto with_hold = [call = std::move(call), client,
                     has_lock = options.overlap != Overlap::kAllow](const JobRun& run) mutable {
-    const detail::ThreadHold hold(client,
-                                  has_lock ? run.held().names() : std::span<const std::string>());
+    const detail::ThreadHold hold(
+        client, has_lock ? run.held().names() : std::span<const std::string>(), &run.held());
     return call(run);
   };
   auto blocking = [call = std::move(with_hold)](const asio::any_io_executor&, const JobRun& run,

@@ -55,21 +55,21 @@ bool IsForExclusiveLock(const AcquireOptions& options) {
 ThreadHold::ThreadHold(const BlockingClient& client, const BlockingLock& lock,
                        const AcquireOptions& options)
     : ThreadHold(&AdminCalls::StateOf(client),
-                 IsForExclusiveLock(options) ? lock.names() : std::span<const std::string>(),
-                 &lock) {}
+                 IsForExclusiveLock(options) ? lock.names() : std::span<const std::string>(), &lock,
+                 /*held=*/nullptr) {}
 
-ThreadHold::ThreadHold(const void* client, std::span<const std::string> names)
-    : ThreadHold(client, names, /*lock=*/nullptr) {}
+ThreadHold::ThreadHold(const void* client, std::span<const std::string> names, const Held* held)
+    : ThreadHold(client, names, /*lock=*/nullptr, held) {}
 
 ThreadHold::ThreadHold(const void* client, std::span<const std::string> names,
-                       const BlockingLock* lock)
-    : thread_(NumberOfThisThread()), client_(client), names_(names), lock_(lock) {
+                       const BlockingLock* lock, const Held* held)
+    : thread_(NumberOfThisThread()), client_(client), names_(names), lock_(lock), held_(held) {
   // Allocates first, so that std::bad_alloc leaves no name behind.
   std::set<HeldName> added;
   for (const std::string& name : names_) added.insert({thread_, client_, name, this});
-  HeldNames& held = HeldNamesOfProcess();
-  const MutexLock guard(held.mutex);
-  held.names.merge(added);
+  HeldNames& all = HeldNamesOfProcess();
+  const MutexLock guard(all.mutex);
+  all.names.merge(added);
 }
 
 ThreadHold::~ThreadHold() {
@@ -90,11 +90,15 @@ bool ThreadHold::Exists(const void* client, std::span<const std::string> names) 
     for (auto found = held.names.lower_bound({thread, client, name});
          found != held.names.end() && *found == HeldName{thread, client, name, found->hold};
          ++found) {
-      const BlockingLock* const lock = found->hold->lock_;
-      if (lock == nullptr || lock->valid_for().count() > 0) return true;
+      if (!found->hold->is_lost()) return true;
     }
   }
   return false;
+}
+
+bool ThreadHold::is_lost() const {
+  if (lock_ != nullptr) return lock_->valid_for().count() <= 0;
+  return held_ != nullptr && held_->valid_for().count() <= 0;
 }
 
 bool ThreadHold::is_of_this_thread() const { return thread_ == NumberOfThisThread(); }

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
+#include "holdfast/detail/result.h"
 #include "net/clock.h"
 #include "net/system.h"
 
@@ -18,8 +19,10 @@ namespace {
 
 thread_local const Background* adopted_by = nullptr;
 
-// Returns "" if the exception has no text.
+}  // namespace
+
 std::string TextOfException(const std::exception_ptr& thrown) {
+  if (thrown == nullptr) return "";
   try {
     std::rethrow_exception(thrown);
   } catch (const asio::multiple_exceptions& errors) {  // From `||` and `&&`.
@@ -34,8 +37,6 @@ std::string TextOfException(const std::exception_ptr& thrown) {
     return "";
   }
 }
-
-}  // namespace
 
 absl::Status StatusOfCall(const CallEnd& end, const char* who) {
   if (end.error == nullptr) return end.status;

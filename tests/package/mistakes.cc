@@ -165,6 +165,7 @@ void PassFutures(const holdfast::BlockingClient& client, const holdfast::Client&
 
 bool TryBackup();
 std::error_code RemoveFiles();
+absl::StatusOr<std::error_code> TryToRemove();
 std::optional<absl::Status> MaybeFail();
 asio::awaitable<std::variant<absl::Status, std::monostate>> WorkOrTimeOut();
 asio::awaitable<void> CoCount(int);
@@ -176,6 +177,7 @@ void PassJobs(holdfast::Scheduler& scheduler, holdfast::CoScheduler& co_schedule
   scheduler.Add("a", times, TryBackup).IgnoreError();         // fails: false may mean
   scheduler.Add("a", times, RemoveFiles).IgnoreError();       // fails: would count as a success
   scheduler.Add("a", times, MaybeFail).IgnoreError();         // fails: would count as a success
+  scheduler.Add("a", times, TryToRemove).IgnoreError();       // fails: would count as a success
   co_scheduler.Add("a", times, WorkOrTimeOut).IgnoreError();  // fails: would count as a success
   scheduler.Add("a", times, kPlain).IgnoreError();            // fails: must take no arguments
   co_scheduler.Add("a", times, CoCount).IgnoreError();        // fails: must take no arguments

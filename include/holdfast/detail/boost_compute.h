@@ -17,7 +17,7 @@
 #include "holdfast/detail/abseil.h"
 #include "holdfast/detail/boost_call.h"
 #include "holdfast/detail/coroutine_check.h"
-#include "holdfast/detail/returned.h"
+#include "holdfast/detail/result.h"
 #include "holdfast/detail/thrown.h"
 #include "holdfast/sync/cache.h"
 
@@ -60,8 +60,7 @@ concept CoroutineCompute =
 // The frame owns `compute`, whose captures its coroutine refers to.
 template <class Compute>
 io::awaitable<Computed> AwaitCompute(Compute compute) {
-  Returned<std::string> value = co_await compute();
-  co_return Computed(std::move(value));
+  co_return Computed(detail::ToResult(co_await compute()));
 }
 
 #pragma GCC diagnostic pop

@@ -53,6 +53,13 @@ Result CallForResult(const Function& function, const Held& held, Args&&... args)
 template <class Function>
 concept JobFunction = std::is_invocable_v<Function, const Held&> || std::is_invocable_v<Function>;
 
+// How RunOnce keeps its argument. A function that needs no change is copied or moved, so that its
+// run cannot affect it. Others are called in place if that is possible.
+template <class Function, class Copy = std::decay_t<Function>>
+using KeptFunction =
+    std::conditional_t<JobFunction<const Copy&> && std::is_constructible_v<Copy, Function>,
+                       const Copy, std::conditional_t<JobFunction<Function&>, Function&&, Copy>>;
+
 // Calls the function of RunOnce. There is only one call, so it may change or consume the function.
 template <class Function>
 decltype(auto) CallOnce(Function& function, const Held& held) {

@@ -3,6 +3,7 @@
 #define HOLDFAST_DETAIL_RESULT_H_
 
 #include <concepts>
+#include <exception>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -93,6 +94,9 @@ const absl::Status& StatusOf(const absl::StatusOr<R>& result) {
   return result.status();
 }
 
+// Returns "" if there is no exception, or it has no text.
+std::string TextOfException(const std::exception_ptr& thrown);
+
 // Returns the text of an error of any type, as far as it has one.
 template <class Error>
 std::string TextOfError(const Error& error) {
@@ -105,6 +109,8 @@ std::string TextOfError(const Error& error) {
     return std::string(error.message());
   } else if constexpr (requires { std::string(error.what()); }) {
     return std::string(error.what());
+  } else if constexpr (std::same_as<Error, std::exception_ptr>) {
+    return TextOfException(error);
   } else if constexpr (std::is_integral_v<Error> || std::is_enum_v<Error>) {
     return "error " + std::to_string(static_cast<long long>(error));
   } else {

@@ -1,8 +1,9 @@
-// The result type of users' functions that are stored with a fixed signature. Not for direct use.
+// Lets functions with a fixed signature use std::expected. Not for direct use.
 #ifndef HOLDFAST_DETAIL_RETURNED_H_
 #define HOLDFAST_DETAIL_RETURNED_H_
 
 #include <concepts>
+#include <functional>
 #include <type_traits>
 #include <utility>
 
@@ -28,6 +29,30 @@ class Returned : public absl::StatusOr<T> {
              std::convertible_to<ResultOf<R>, absl::StatusOr<T>>)
   Returned(R&& returned)  // NOLINT(google-explicit-constructor)
       : absl::StatusOr<T>(detail::ToResult(std::forward<R>(returned))) {}
+};
+
+// A std::function or absl::AnyInvocable that returns an absl::StatusOr<T>. It also accepts a
+// function that returns a std::expected<T, absl::Status>.
+template <template <class> class Wrapper, class T, class... Args>
+class StatusOrFunction : public Wrapper<absl::StatusOr<T>(Args...)> {
+  using Base = Wrapper<absl::StatusOr<T>(Args...)>;
+
+ public:
+  StatusOrFunction() = default;
+
+  template <class Function>
+    requires(!std::same_as<std::remove_cvref_t<Function>, StatusOrFunction> &&
+             std::is_convertible_v<Function, Base>)
+  StatusOrFunction(Function&& function)  // NOLINT(google-explicit-constructor)
+      : Base(std::forward<Function>(function)) {}
+
+  template <class Function>
+    requires(!std::same_as<Function, StatusOrFunction> && !std::is_convertible_v<Function, Base> &&
+             std::is_invocable_r_v<Returned<T>, Function&, Args...>)
+  StatusOrFunction(Function function)  // NOLINT(google-explicit-constructor)
+      : Base([function = std::move(function)](Args... args) mutable -> absl::StatusOr<T> {
+          return detail::ToResult(std::invoke(function, std::forward<Args>(args)...));
+        }) {}
 };
 
 }  // namespace holdfast::detail

@@ -63,10 +63,31 @@ template <template <class...> class Template, class... Parts>
 inline constexpr bool kMayHoldError<Template<Parts...>> =
     ErrorLike<Template<Parts...>> || (kMayHoldError<Parts> || ...);
 
+template <template <class, auto> class Template, class Element, auto kSize>
+inline constexpr bool kMayHoldError<Template<Element, kSize>> = kMayHoldError<Element>;
+
+// Whether a result may hold an error that StatusOfReturned does not see.
+template <class Value>
+constexpr bool HidesError() {
+  if constexpr (std::is_convertible_v<Value, absl::Status>) {
+    return false;
+  } else if constexpr (kIsExpected<Value>) {
+    return kMayHoldError<typename Value::value_type>;
+  } else if constexpr (requires(Value& value) { detail::FailureOf(value); }) {
+    using Inner = typename Value::value_type;
+    return kIsExpected<Inner> ? detail::HidesError<Inner>() : kMayHoldError<Inner>;
+  } else {
+    return kMayHoldError<Value>;
+  }
+}
+
 // Returns the function's error, or OK. A value is dropped, unless it may stand for a failure.
 template <class Returned>
 absl::Status StatusOfReturned(Returned&& returned) {
   using Value = std::remove_cvref_t<Returned>;
+  static_assert(!detail::HidesError<Value>(),
+                "an error in this result would count as a success: return it as an absl::Status "
+                "or in a std::expected, or return nothing to ignore it");
   if constexpr (std::is_convertible_v<Returned, absl::Status>) {
     return std::forward<Returned>(returned);
   } else if constexpr (kIsExpected<Value>) {
@@ -77,9 +98,6 @@ absl::Status StatusOfReturned(Returned&& returned) {
     static_assert(!std::same_as<Value, bool>,
                   "false may mean a failure, or be an ordinary value: return an absl::Status or a "
                   "std::expected if the function can fail, and otherwise return nothing");
-    static_assert(!kMayHoldError<Value>,
-                  "an error in this result would count as a success: return it as an absl::Status "
-                  "or in a std::expected, or return nothing to ignore it");
     return absl::OkStatus();
   }
 }

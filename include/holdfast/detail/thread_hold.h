@@ -8,6 +8,7 @@
 #include <string>
 
 #include "holdfast/detail/abseil.h"
+#include "holdfast/held.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/client.h"
@@ -23,7 +24,8 @@ class ThreadHold {
   // stay where it is, and outlive this object.
   ThreadHold(const BlockingClient& client, const BlockingLock& lock, const AcquireOptions& options);
   // For a lock that has no BlockingLock. `client` is any address that identifies the client.
-  ThreadHold(const void* client, std::span<const std::string> names);
+  // If `held` is not null, it tells whether the lock is lost, and must outlive this object.
+  ThreadHold(const void* client, std::span<const std::string> names, const Held* held = nullptr);
   ThreadHold(const ThreadHold&) = delete;
   ThreadHold& operator=(const ThreadHold&) = delete;
   ~ThreadHold();
@@ -35,12 +37,16 @@ class ThreadHold {
   bool is_of_this_thread() const;
 
  private:
-  ThreadHold(const void* client, std::span<const std::string> names, const BlockingLock* lock);
+  ThreadHold(const void* client, std::span<const std::string> names, const BlockingLock* lock,
+             const Held* held);
+
+  bool is_lost() const;
 
   std::uint64_t thread_;
   const void* client_;
   std::span<const std::string> names_;
   const BlockingLock* lock_;
+  const Held* held_;
 };
 
 // As `client.Acquire`, but does not wait for an exclusive lock that the calling thread holds.

@@ -183,8 +183,8 @@ class Atomized {
   //   - If your function succeeds, but the lock was lost while it ran, you get an error for which
   //     IsLost(status) is true. Another holder may have worked at the same time.
   // Limits: locks are not recursive. A call for an exclusive lock does not wait if its thread holds
-  //   one of the names exclusively through the same client, with Atomize, RunOnce or a mutex. It
-  //   fails with an error for which IsHeldByOther(status) is true.
+  //   one of the names exclusively through the same client, with Atomize, RunOnce or a mutex, or as
+  //   a leader or a scheduled job. It fails with an error for which IsHeldByOther(status) is true.
   // Time: the call waits for the lock for up to the option `wait`, or makes one attempt if that is
   //   0. After your function has returned, the release takes up to
   //   `ClientOptions::command_timeout`.

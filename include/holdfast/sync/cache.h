@@ -150,7 +150,7 @@ class BlockingCache {
   // absl::StatusOr<std::string> or a std::expected<std::string, absl::Status>. It may use the
   // cache, but a GetOrCompute of its own key does not wait: it returns the stale value, or fails
   // with an error for which IsHeldByOther is true.
-  using Compute = absl::AnyInvocable<detail::Returned<std::string>()>;
+  using Compute = detail::StatusOrFunction<absl::AnyInvocable, std::string>;
 
   // Returns the cached value of `key`. If the value is missing or stale (older than `options.ttl`),
   // calls `compute` on this thread, and stores the result. A lock lets only one caller on any host

@@ -116,7 +116,8 @@ class Mutex {
   //   - kInvalidArgument: a name or an option is invalid.
   //   - kCancelled: the client was closed.
   //   - kFailedPrecondition: this thread has locked this Mutex already. Or it holds one of the
-  //     names through the same client, with another mutex or in a call of Atomize or RunOnce.
+  //     names through the same client, with another mutex, in a call of Atomize or RunOnce, or as
+  //     a leader or a scheduled job.
   //   - kFailedPrecondition: lock() was called in a callback of the client, or after fork(2).
   //   - kFailedPrecondition, and IsMisconfigured(status) is true: the client's settings do not fit
   //     the servers.

@@ -128,9 +128,7 @@ template <class Function>
 auto RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions options,
              Function&& function, std::stop_token cancel = {}) {
   detail::AdminCalls::SyncJob(client, job);
-  // A function that cannot be called in place, such as a const mutable lambda, is copied or moved.
-  std::conditional_t<detail::JobFunction<Function&>, Function&&, std::decay_t<Function>> callable =
-      std::forward<Function>(function);
+  detail::KeptFunction<Function> callable = std::forward<Function>(function);
   const auto call = [&callable](const Held& held) -> decltype(auto) {
     return detail::CallOnce(callable, held);
   };

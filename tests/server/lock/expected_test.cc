@@ -95,5 +95,24 @@ TEST_F(ExpectedTest, ComputationsCodecsAndCredentials) {
             mine_.error());
 }
 
+TEST_F(ExpectedTest, AStoredFunctionStillReturnsAStatusOr) {
+  const CacheCodec codec = {
+      .decode = [this](std::string_view) { return OrStatus<std::string>(mine_); }};
+  const absl::StatusOr<std::string> decoded = Atomize(other_, "a", codec.decode)("stored");
+  EXPECT_EQ(decoded.status(), mine_.error());
+
+  const CredentialsProvider provider = [this](const Endpoint&) {
+    return OrStatus<Credentials>(mine_);
+  };
+  static_assert(std::same_as<decltype(provider({})), absl::StatusOr<Credentials>>);
+  EXPECT_EQ(provider({}).status(), mine_.error());
+  EXPECT_FALSE(CredentialsProvider(std::function<absl::StatusOr<Credentials>(const Endpoint&)>()));
+}
+
+TEST_F(ExpectedTest, AStoredExceptionKeepsItsText) {
+  const auto error = std::make_exception_ptr(std::runtime_error("disk full"));
+  EXPECT_EQ(detail::FailureOf(detail::ToResult(std::unexpected(error))).message(), "disk full");
+}
+
 }  // namespace
 }  // namespace holdfast::testing::expected_test

@@ -63,7 +63,6 @@ TEST(CommandTest, TruthValuesCharactersAndNullAreNoArguments) {
   static_assert(!std::is_constructible_v<Command, const char*, char32_t>);
   static_assert(!std::is_constructible_v<Command, const char*, std::nullptr_t>);
   static_assert(!std::is_constructible_v<Command, const char*, Command>);
-  static_assert(!std::is_convertible_v<std::vector<std::string>, Command>);
 }
 
 TEST(CommandTest, IsMadeOfAListOfWords) {

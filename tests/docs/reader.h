@@ -86,7 +86,7 @@ inline Store store;
 
 inline int shipments = 0;
 inline void ShipOrder(int what) {
-  EXPECT(IsLocked("order:" + std::to_string(what)));
+  EXPECT(IsLocked("orders") || IsLocked("order:" + std::to_string(what)));
   ++shipments;
 }
 

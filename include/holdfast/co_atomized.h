@@ -17,6 +17,8 @@
 #include "holdfast/held.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
+// It comes last, because its error under an old standard says less than ours.
+#include <coroutine>
 
 namespace holdfast {
 

@@ -39,11 +39,15 @@ void SlotQueue::Add(std::shared_ptr<ClusterCommand> command) {
   waiting_.back().command->Enter(shared_from_this(), std::prev(waiting_.end()));
   ++cluster_.queued;
   if (!is_first || target.is_read_only || !target.is_joinable || !CanJoin()) return Update();
-  // The caller may add more commands in this turn of the strand, to be joined with this one.
+  // The caller may add more commands, to be joined with this one. If it is outside of the strand,
+  // they queue up behind the first of these two handlers.
   is_gathering_ = true;
-  asio::post(cluster_.executor, [self = shared_from_this(), cluster = cluster_.shared_from_this()] {
+  auto send = [self = shared_from_this(), cluster = cluster_.shared_from_this()] {
     self->is_gathering_ = false;
     self->Update();
+  };
+  asio::post(cluster_.executor, [executor = cluster_.executor, send = std::move(send)]() mutable {
+    asio::post(executor, std::move(send));
   });
 }
 

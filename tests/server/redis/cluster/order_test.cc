@@ -241,6 +241,12 @@ TEST_F(JoinedCommandsTest, ALongPipelineTakesFewRoundTrips) {
   EXPECT_EQ(source().CallsOf("exec"), 3);
 }
 
+TEST_F(JoinedCommandsTest, AWriteOfTheCacheTakesOneRoundTrip) {
+  const auto cache = BlockingCache::Create(redis_, {.prefix = "{u}"}).value();
+  for (int i = 0; i < 10; ++i) ASSERT_THAT(cache.Set("a", "1"), IsOk());
+  EXPECT_EQ(source().CallsOf("exec"), 10);
+}
+
 TEST_F(JoinedCommandsTest, ReadsAndWritesToOneKeyAreNotJoined) {
   auto replies = Start(Batch()
                            .Add({"INCR", "{u}n"})

@@ -11,13 +11,13 @@ namespace holdfast::net {
 
 // Each topic has its own limits, so that a flood of one cannot hide the lines of another.
 enum class LogTopic {
-  // Of these, the log takes 100 lines in 10 s.
+  // The log accepts at most 100 lines in 10 s for each of these topics.
   kOther,
   kServer,  // The state of a server has changed.
   kFailedRelease,
   kLossAtRelease,  // A loss that only a release has discovered.
   kLoss,
-  // These are left out only if stderr is not read.
+  // The log drops lines of these topics only if nobody reads stderr.
   kMessage,  // The `holdfast` command's own output.
   kEvent,    // Of --verbose, and of a scheduler.
 };

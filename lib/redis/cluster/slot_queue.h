@@ -70,10 +70,10 @@ class SlotQueue final : public std::enable_shared_from_this<SlotQueue> {
     Outcome outcome = wire::Replies();
   };
 
-  // What is known of the commands that were sent since `sent_` was last empty.
+  // Summarizes the commands that were sent since `sent_` was last empty.
   struct Wave {
     bool is_closed = false;  // Nothing may follow.
-    std::size_t keys = 0;    // Of the first command.
+    std::size_t keys = 0;    // Identifies the keys of the first command.
     bool has_other_keys = false;
     bool is_joinable = true;
   };

@@ -160,7 +160,7 @@ std::string FirstLine(std::string_view bytes) {
   return text;
 }
 
-// Of the reader's unfinished element; the stack has another form since hiredis 1.0.
+// Returns the type of the element that is being read, or 0. hiredis 1.0 changed the stack's layout.
 template <class Reader>
 int TypeUnderWay(const Reader& reader) {
   if (reader.ridx < 0) return 0;

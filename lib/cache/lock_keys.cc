@@ -8,10 +8,10 @@
 
 #include "holdfast/detail/admin_calls.h"
 #include "lock/client_state.h"
+#include "lock/core/connections/handshake.h"
+#include "lock/core/connections/seats.h"
 #include "lock/core/key_set.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/handshake.h"
-#include "lock/core/nodes/seats.h"
 #include "redis/state.h"
 
 namespace holdfast::detail {

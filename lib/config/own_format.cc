@@ -7,8 +7,8 @@
 #include "config/sentinels.h"
 #include "config/servers.h"
 #include "config/settings.h"
+#include "lock/core/admission/quorum.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::config {
 namespace {

@@ -24,8 +24,8 @@
 #include "config/passwords.h"
 #include "config/settings.h"
 #include "config/sources.h"
+#include "lock/core/connections/server_info.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/server_info.h"
 
 namespace holdfast::config {
 namespace {

@@ -7,9 +7,9 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "config/servers.h"
+#include "lock/core/connections/seats.h"
+#include "lock/core/connections/server_info.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/seats.h"
-#include "lock/core/nodes/server_info.h"
 
 namespace holdfast::config {
 namespace {

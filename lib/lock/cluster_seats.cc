@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/status.h"
+#include "lock/core/admission/zones.h"
+#include "lock/core/connections/handshake.h"
 #include "lock/core/failure.h"
-#include "lock/core/nodes/handshake.h"
-#include "lock/core/nodes/zones.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::detail {

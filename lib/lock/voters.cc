@@ -7,11 +7,11 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "lock/core/admission/fingerprint.h"
+#include "lock/core/admission/quorum.h"
+#include "lock/core/admission/zones.h"
+#include "lock/core/connections/seats.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/fingerprint.h"
-#include "lock/core/nodes/quorum.h"
-#include "lock/core/nodes/seats.h"
-#include "lock/core/nodes/zones.h"
 
 namespace holdfast::detail {
 namespace {

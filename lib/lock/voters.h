@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "holdfast/endpoint.h"
 #include "holdfast/options.h"
-#include "lock/core/nodes/admission.h"
+#include "lock/core/admission/admission.h"
 #include "redis/wire/sentinel_locator.h"
 
 namespace holdfast::detail {

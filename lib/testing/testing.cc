@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "holdfast/observer.h"
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 #include "lock/lease_term.h"
 #include "testing/memory_connector.h"
 

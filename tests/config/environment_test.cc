@@ -1,6 +1,6 @@
 // Options from variables, and their precedence.
 #include "config/suite.h"
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 
 namespace holdfast::environment_test {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/replies.h"
-#include "lock/core/nodes/handshake.h"
+#include "lock/core/connections/handshake.h"
 #include "redis/core/locator.h"
 
 namespace holdfast::core {

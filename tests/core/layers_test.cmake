@@ -5,7 +5,7 @@
 cmake_minimum_required(VERSION 4.4)
 
 # Each folder and what it may include, from the ground up: only folders that stand above it in this
-# list, so there is no circle. lock/core stands for scripts and lock/core/nodes, too.
+# list, so there is no circle. lock/core also stands for the folders in `below_lock_core`.
 set(folders
   "base:"
   "metrics: base"
@@ -16,8 +16,11 @@ set(folders
   "redis/cluster: base net redis/core redis/core/cluster redis/wire"
   "redis: base net redis/core redis/core/cluster redis/wire redis/cluster"
   "scripts: redis/core"
-  "lock/core/nodes: base redis/core scripts"
-  "lock/core: base redis/core scripts lock/core/nodes"
+  "lock/core/connections: base redis/core scripts"
+  "lock/core/admission: base redis/core scripts lock/core/connections"
+  "lock/core/messages: base redis/core scripts lock/core/connections lock/core/admission"
+  "lock/core/nodes: base redis/core scripts lock/core/connections lock/core/admission lock/core/messages"
+  "lock/core: base redis/core scripts lock/core/connections lock/core/admission lock/core/messages"
   "lock/core/engine: base metrics redis/core lock/core"
   "lock: base metrics net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core lock/core/engine"
   "lock/admin: base net redis/core lock/core lock"
@@ -43,7 +46,8 @@ set(folders
   "cli/nodes: base net lock/core cli/common"
   "cli/bench: base metrics net lock/core cli/common cli/nodes"
   "cli: base cli/common")
-set(most_floors 12)
+set(below_lock_core scripts lock/core/connections lock/core/admission lock/core/messages lock/core/nodes)
+set(most_floors 14)
 
 # The parts of the engine, from the bottom up. Each may include only those before it, and no
 # other file may include any of them but the engine itself.
@@ -51,7 +55,7 @@ set(parts answers requests outbox confirmations rounds leases extensions repairs
   polling wait_queue queue_request_limiter kept_locks survival_check acquirer takeovers engine)
 
 # The parts without I/O, and what no line of them may match.
-set(pure base metrics redis/core redis/core/cluster scripts lock/core/nodes lock/core
+set(pure base metrics redis/core redis/core/cluster ${below_lock_core} lock/core
   lock/core/engine jobs/core testing/model)
 set(forbidden
   "#include *[<\"]asio"
@@ -70,7 +74,7 @@ foreach(entry IN LISTS folders)
   set(folder ${CMAKE_MATCH_1})
   separate_arguments(allowed UNIX_COMMAND "${CMAKE_MATCH_2}")
   if(lock/core IN_LIST allowed)
-    list(APPEND allowed scripts lock/core/nodes)
+    list(APPEND allowed ${below_lock_core})
   endif()
   set(floor 1)
   foreach(below IN LISTS allowed)

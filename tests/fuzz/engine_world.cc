@@ -3,7 +3,7 @@
 
 #include "fuzz/check.h"
 #include "fuzz/reply_text.h"
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 
 namespace holdfast::fuzz {
 namespace {

@@ -1,6 +1,6 @@
 // Fuzzes the INFO parser. The last value of a field wins, and an invalid value counts as absent.
 #include "fuzz/check.h"
-#include "lock/core/nodes/server_info.h"
+#include "lock/core/connections/server_info.h"
 
 namespace holdfast::fuzz::server_info_fuzz {
 namespace {

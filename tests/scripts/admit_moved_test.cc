@@ -1,6 +1,6 @@
 // Tests the admission of a server whose address has moved, whose data has gone back, or which has
 // evicted keys, and the list of key prefixes (docs/internals/locks.md, Admission).
-#include "lock/core/nodes/prefixes.h"
+#include "lock/core/admission/prefixes.h"
 #include "sim/suite.h"
 
 namespace holdfast::core::admit_moved_test {

@@ -4,7 +4,7 @@
 
 #include "core/replies.h"
 #include "core/seed.h"
-#include "lock/core/nodes/fingerprint.h"
+#include "lock/core/admission/fingerprint.h"
 #include "scripts/scripts.h"
 #include "sim/random_words.h"
 #include "sim/twins.h"

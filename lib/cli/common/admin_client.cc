@@ -11,10 +11,10 @@
 #include "cli/common/connect.h"
 #include "cli/common/failover_pause.h"
 #include "cli/common/report.h"
+#include "lock/core/admission/prefixes.h"
+#include "lock/core/admission/quorum.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/prefixes.h"
-#include "lock/core/nodes/quorum.h"
 #include "redis/core/limits.h"
 
 namespace holdfast::cli {

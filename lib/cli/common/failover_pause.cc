@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-#include "lock/core/nodes/failover_cost.h"
+#include "lock/core/admission/failover_cost.h"
 
 namespace holdfast::cli {
 namespace {

@@ -23,8 +23,8 @@
 #include "holdfast/reply.h"
 #include "holdfast/subscription.h"
 #include "holdfast/sync/redis.h"
+#include "lock/core/connections/server_info.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/server_info.h"
 #include "redis/core/errors.h"
 
 namespace holdfast::cli {

@@ -32,8 +32,8 @@
 #include "holdfast/nodes.h"
 #include "holdfast/options.h"
 #include "holdfast/version.h"
+#include "lock/core/admission/quorum.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/quorum.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {

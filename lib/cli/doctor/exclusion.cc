@@ -8,7 +8,7 @@
 #include "cli/doctor/failover.h"
 #include "config/exclude.h"
 #include "holdfast/node_filter.h"
-#include "lock/core/nodes/zones.h"
+#include "lock/core/admission/zones.h"
 
 namespace holdfast::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/time.h"
 #include "cli/common/report.h"
 #include "holdfast/detail/ttl.h"
-#include "lock/core/nodes/failover_cost.h"
+#include "lock/core/admission/failover_cost.h"
 
 namespace holdfast::cli {
 namespace {

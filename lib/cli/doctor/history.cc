@@ -15,7 +15,7 @@
 #include "holdfast/observer.h"
 #include "holdfast/sync/client.h"
 #include "holdfast/sync/redis.h"
-#include "lock/core/nodes/server_info.h"
+#include "lock/core/connections/server_info.h"
 
 namespace holdfast::cli {
 namespace {

@@ -10,7 +10,7 @@
 #include "holdfast/admin.h"
 #include "holdfast/command.h"
 #include "holdfast/sync/redis.h"
-#include "lock/core/nodes/server_info.h"
+#include "lock/core/connections/server_info.h"
 #include "scripts/scripts.h"
 
 namespace holdfast::cli {

@@ -24,8 +24,8 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
 #include "holdfast/sync/redis.h"
+#include "lock/core/connections/server_info.h"
 #include "lock/core/key_set.h"
-#include "lock/core/nodes/server_info.h"
 #include "net/system.h"
 
 namespace holdfast::cli {

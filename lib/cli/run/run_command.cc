@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/common/report.h"
-#include "lock/core/nodes/lock_timing.h"
+#include "lock/core/admission/lock_timing.h"
 
 namespace holdfast::cli {
 namespace {

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 #include "lock/core/query.h"
 
 namespace holdfast::admin {

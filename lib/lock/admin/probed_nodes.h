@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "holdfast/nodes.h"
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 
 namespace holdfast::admin {
 

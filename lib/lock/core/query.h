@@ -9,7 +9,7 @@
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
 #include "holdfast/reply.h"
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 #include "redis/core/script_call.h"
 
 namespace holdfast::core {

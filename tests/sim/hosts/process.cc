@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "lock/core/nodes/fingerprint.h"
+#include "lock/core/admission/fingerprint.h"
 
 namespace holdfast::core::host_sim {
 namespace {

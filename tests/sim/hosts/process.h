@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
+#include "lock/core/connections/node_connection.h"
 #include "lock/core/engine/engine.h"
-#include "lock/core/nodes/node_connection.h"
 #include "sim/hosts/network.h"
 #include "sim/hosts/server.h"
 

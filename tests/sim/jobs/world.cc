@@ -1,8 +1,8 @@
 #include "sim/jobs/world.h"
 
 #include "absl/strings/str_join.h"
+#include "lock/core/admission/guard_state.h"
 #include "lock/core/key_set.h"
-#include "lock/core/nodes/guard_state.h"
 #include "redis/core/reply.h"
 
 namespace holdfast::core::job_sim {

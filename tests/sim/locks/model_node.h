@@ -3,9 +3,9 @@
 #ifndef HOLDFAST_TESTS_SIM_LOCKS_MODEL_NODE_H_
 #define HOLDFAST_TESTS_SIM_LOCKS_MODEL_NODE_H_
 
+#include "lock/core/connections/handshake.h"
 #include "lock/core/engine/engine.h"
 #include "lock/core/key_set.h"
-#include "lock/core/nodes/handshake.h"
 #include "sim/locks/checks/shadows.h"
 #include "sim/locks/refusal.h"
 #include "sim/locks/request.h"

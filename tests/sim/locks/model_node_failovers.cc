@@ -1,6 +1,6 @@
 // The failovers of a node whose clients trust them, and the checks of rules F9 and F10.
 #include "absl/algorithm/container.h"
-#include "lock/core/nodes/failover_cost.h"
+#include "lock/core/admission/failover_cost.h"
 #include "sim/locks/model_node.h"
 
 namespace holdfast::core {

@@ -1,8 +1,8 @@
 #include "sim/locks/run.h"
 
 #include "base/assert.h"
-#include "lock/core/nodes/fingerprint.h"
-#include "lock/core/nodes/seats.h"
+#include "lock/core/admission/fingerprint.h"
+#include "lock/core/connections/seats.h"
 #include "sim/locks/keeping_user.h"
 #include "sim/locks/model_user.h"
 #include "sim/locks/probe.h"

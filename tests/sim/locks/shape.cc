@@ -1,6 +1,6 @@
 #include "sim/locks/shape.h"
 
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 
 namespace holdfast::core {
 namespace {

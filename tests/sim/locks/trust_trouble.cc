@@ -1,6 +1,6 @@
 // What goes wrong in Scene::kTrustedFailovers. The failovers themselves lose nothing, as the user
 // trusts. Any other loss is one that the setting must not shorten (F9).
-#include "lock/core/nodes/failover_cost.h"
+#include "lock/core/admission/failover_cost.h"
 #include "sim/locks/trouble.h"
 
 namespace holdfast::core {

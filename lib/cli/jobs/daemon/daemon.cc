@@ -24,7 +24,7 @@
 #include "cli/jobs/file/files.h"
 #include "config/exclude.h"
 #include "jobs/cron/zone.h"
-#include "lock/core/nodes/lock_timing.h"
+#include "lock/core/admission/lock_timing.h"
 #include "net/system.h"
 
 namespace holdfast::cli {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lock/core/nodes/lock_timing.h"
+#include "lock/core/admission/lock_timing.h"
 
 namespace holdfast::core {
 namespace {

@@ -9,7 +9,7 @@
 #include "lock/core/engine/validity.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/setting_names.h"
+#include "lock/core/messages/setting_names.h"
 
 namespace holdfast::core {
 namespace {

@@ -14,7 +14,7 @@
 #include "base/time.h"
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 #include "lock/core/revocation.h"
 
 namespace holdfast::core {

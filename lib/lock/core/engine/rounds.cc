@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "lock/core/nodes/refusals.h"
-#include "lock/core/nodes/usual_remedies.h"
+#include "lock/core/connections/refusals.h"
+#include "lock/core/messages/usual_remedies.h"
 #include "redis/core/errors.h"
 
 namespace holdfast::core {

@@ -4,7 +4,7 @@
 #include <array>
 #include <limits>
 
-#include "lock/core/nodes/lock_timing.h"
+#include "lock/core/admission/lock_timing.h"
 
 namespace holdfast::core {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "base/time.h"
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 
 namespace holdfast::core {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 
 namespace holdfast::core {
 

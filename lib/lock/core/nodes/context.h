@@ -15,9 +15,9 @@
 #include "holdfast/observer.h"
 #include "holdfast/options.h"
 #include "holdfast/stats.h"
+#include "lock/core/admission/guard_state.h"
+#include "lock/core/admission/quorum.h"
 #include "lock/core/nodes/fence_proposer.h"
-#include "lock/core/nodes/guard_state.h"
-#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::core {
 

@@ -5,9 +5,9 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
-#include "lock/core/nodes/failover_cost.h"
-#include "lock/core/nodes/refusals.h"
-#include "lock/core/nodes/usual_remedies.h"
+#include "lock/core/admission/failover_cost.h"
+#include "lock/core/connections/refusals.h"
+#include "lock/core/messages/usual_remedies.h"
 #include "redis/core/errors.h"
 #include "scripts/scripts.h"
 

@@ -15,8 +15,8 @@
 #define HOLDFAST_LOCK_CORE_NODES_STARTUP_GATE_H_
 
 #include "base/time.h"
+#include "lock/core/admission/quorum.h"
 #include "lock/core/nodes/context.h"
-#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::core {
 

@@ -1,7 +1,7 @@
 // Rule 18: when a client runs waive.lua, and how calls wait for it.
 #include "core/lock/engine/engine_harness.h"
 #include "core/suite.h"
-#include "lock/core/nodes/fingerprint.h"
+#include "lock/core/admission/fingerprint.h"
 
 namespace holdfast::core::disposable_test {
 namespace {

@@ -1,6 +1,6 @@
 // When the engine protects keys from eviction (docs/internals/eviction.md, E1 and E7).
+#include "core/lock/admission/admission_harness.h"
 #include "core/lock/engine/event_log.h"
-#include "core/lock/nodes/admission_harness.h"
 #include "core/suite.h"
 
 namespace holdfast::core::eviction_test {

@@ -2,7 +2,7 @@
 #ifndef HOLDFAST_TESTS_CORE_LOCK_ENGINE_SEAT_HARNESS_H_
 #define HOLDFAST_TESTS_CORE_LOCK_ENGINE_SEAT_HARNESS_H_
 
-#include "core/lock/nodes/admission_harness.h"
+#include "core/lock/admission/admission_harness.h"
 
 namespace holdfast::core {
 

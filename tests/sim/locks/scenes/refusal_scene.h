@@ -4,7 +4,7 @@
 #ifndef HOLDFAST_TESTS_SIM_LOCKS_SCENES_REFUSAL_SCENE_H_
 #define HOLDFAST_TESTS_SIM_LOCKS_SCENES_REFUSAL_SCENE_H_
 
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/quorum.h"
 #include "sim/locks/steady_holder.h"
 #include "sim/locks/trouble.h"
 

@@ -1,7 +1,7 @@
 #include "sim/locks/scenes/scene.h"
 
-#include "lock/core/nodes/failover_cost.h"
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/admission/failover_cost.h"
+#include "lock/core/admission/quorum.h"
 #include "sim/locks/shape.h"
 
 namespace holdfast::core {

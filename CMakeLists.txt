@@ -40,9 +40,10 @@ file(GLOB_RECURSE lua_files CONFIGURE_DEPENDS lib/scripts/*.lua)
 file(CONFIGURE OUTPUT lua_files.txt CONTENT "${lua_files}")
 add_custom_command(
   OUTPUT ${PROJECT_BINARY_DIR}/scripts.cc
-  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${PROJECT_BINARY_DIR}/scripts.cc -P ${PROJECT_SOURCE_DIR}/lib/scripts/embed.cmake
+  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${PROJECT_BINARY_DIR} -P ${PROJECT_SOURCE_DIR}/lib/scripts/embed.cmake
   DEPENDS ${lua_files} ${PROJECT_BINARY_DIR}/lua_files.txt lib/scripts/embed.cmake
   VERBATIM)
+add_custom_target(holdfast_lua DEPENDS ${PROJECT_BINARY_DIR}/scripts.cc)
 
 # Ninja starts targets in the order of their definitions, so those that take longest to compile come first.
 if(HOLDFAST_BUILD_PROGRAM)
@@ -72,7 +73,7 @@ target_link_libraries(holdfast_core PUBLIC absl::status absl::statusor absl::any
 
 target_sources(holdfast PRIVATE $<TARGET_OBJECTS:holdfast_core> ${private_hiredis})
 # This also refuses an old Asio, which should happen before anything else compiles.
-add_dependencies(holdfast_core holdfast_asio_version)
+add_dependencies(holdfast_core holdfast_asio_version holdfast_lua)
 add_dependencies(holdfast holdfast_asio_version)
 add_library(holdfast::holdfast ALIAS holdfast)
 target_include_directories(holdfast PUBLIC $<INSTALL_INTERFACE:include>

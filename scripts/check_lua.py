@@ -17,9 +17,11 @@ import dataclasses
 import re
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 INCLUDE = re.compile(r"^ *-- include ([a-z_]+)$")
+ORIGIN = re.compile(r"--\[\[(.+?):(\d+)\]\]")
 LUACHECK = [
     "luacheck",
     "-",
@@ -37,7 +39,8 @@ LUACHECK = [
     "redis",
     "uses",
 ]
-HIDDEN_LOCALS = ["411", "421"]  # The codes of luacheck's warnings.
+# These are the codes of luacheck's warnings. A wrapper hides ARGV on purpose.
+HIDDEN_LOCALS = ["--only", "411", "421", "--ignore", "ARGV"]
 
 
 @dataclasses.dataclass
@@ -110,15 +113,27 @@ def check_alone(file: Path, parts: dict[str, Path]) -> list[str]:
     return findings + luacheck(source)
 
 
-def expand(file: Path, parts: dict[str, Path]) -> list[Line]:
+def read_whole(script: Path, folder: Path) -> list[Line]:
+    """Reads a script that embed.cmake has written. Each of its pieces begins with its origin."""
     lines = []
-    for line in read(file):
-        include = INCLUDE.match(line.text)
-        if include:
-            lines += expand(parts[include[1]], parts)
-        else:
-            lines.append(line)
+    file, number = "", 0
+    for text in script.read_text().splitlines():
+        if origin := ORIGIN.match(text):
+            file, number = origin[1], int(origin[2])
+        lines.append(Line(f"{folder / file}:{number}", text))
+        number += 1
     return lines
+
+
+def check_whole_scripts(folder: Path) -> list[str]:
+    """Only a whole script shows that a part's own local hides one of the including file."""
+    findings = []
+    with tempfile.TemporaryDirectory() as output:
+        subprocess.run(["cmake", f"-DOUTPUT={output}", "-P", folder / "embed.cmake"], check=True)
+        for pattern in ("lua/*.lua", "lua/wrapped/*.lua"):
+            for script in Path(output).glob(pattern):
+                findings += luacheck(read_whole(script, folder), *HIDDEN_LOCALS)
+    return findings
 
 
 def main() -> int:
@@ -129,9 +144,7 @@ def main() -> int:
     findings = []
     for file in folder.rglob("*.lua"):
         findings += check_alone(file, parts)
-    # Only the whole script shows that a part's own local hides one of the including file.
-    for script in folder.glob("*/*.lua"):
-        findings += luacheck(expand(script, parts), "--only", *HIDDEN_LOCALS)
+    findings += check_whole_scripts(folder)
     for finding in sorted(set(findings)):
         print(finding)
     return 1 if findings else 0

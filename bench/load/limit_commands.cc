@@ -138,8 +138,8 @@ void LimitNumbers::WriteInto(std::array<LimitCommand, 2>& commands) {
 }
 
 void LoadScripts(int fd) {
-  Load(fd, core::kAcquireScript.text, core::kAcquireScript.sha1);
-  Load(fd, core::kReleaseScript.text, core::kReleaseScript.sha1);
+  Load(fd, core::kAcquireScript.Text(), core::kAcquireScript.sha1);
+  Load(fd, core::kReleaseScript.Text(), core::kReleaseScript.sha1);
   Load(fd, kCompareAndDelete, kCompareAndDeleteSha1);
 }
 

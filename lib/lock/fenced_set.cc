@@ -22,7 +22,7 @@ std::vector<std::string> CommandWords(std::string_view command, std::string_view
 }  // namespace
 
 std::vector<std::string> FencedSetCommand(const FencedSet& write) {
-  return CommandWords("EVAL", core::kFencedSetScript.text, write);
+  return CommandWords("EVAL", core::kFencedSetScript.Text(), write);
 }
 
 std::vector<std::string> FencedSetShaCommand(const FencedSet& write) {

@@ -3,6 +3,7 @@
 #define HOLDFAST_TESTS_CORE_FAKE_LINK_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -73,6 +74,20 @@ class FakeLink : public LinkBase, public std::enable_shared_from_this<FakeLink> 
   ReplyReader reader_{{.bytes = 1 << 20}};
 };
 
+// Returns the SHA-1 of the handshake's script with this text, or "" if there is none.
+inline std::string_view HashOfHandshakeScript(const std::string& text) {
+  static const std::map<std::string, std::string_view> hashes = [] {
+    std::map<std::string, std::string_view> all;
+    for (const Script* script : kHandshakeScripts) {
+      all[script->Text()] = script->sha1;
+      if (script->wrapped != nullptr) all[script->wrapped->Text()] = script->wrapped->sha1;
+    }
+    return all;
+  }();
+  const auto found = hashes.find(text);
+  return found == hashes.end() ? "" : found->second;
+}
+
 struct ServerFacts {
   std::string info;
   std::vector<std::string> config = {};  // Names and values, for each CONFIG GET.
@@ -88,12 +103,8 @@ struct ServerFacts {
     if (command[0] == "EVALSHA" && command[1] == kReceiptScript.sha1) {
       return has_scripts ? ":1\r\n" : "-NOSCRIPT No matching script.\r\n";
     }
-    if (command.back() == kMarkerScript.text) return Bulk(kMarkerScript.sha1);
-    for (const Script* script : kHandshakeScripts) {
-      if (command.back() == script->text) return Bulk(script->sha1);
-      const Script* const wrapped = script->wrapped;
-      if (wrapped != nullptr && command.back() == wrapped->text) return Bulk(wrapped->sha1);
-    }
+    if (command.back() == kMarkerScript.Text()) return Bulk(kMarkerScript.sha1);
+    if (command[0] == "SCRIPT") return Bulk(HashOfHandshakeScript(command.back()));
     if (command[0] != "CONFIG") return ":0\r\n";
     std::string reply = "*" + std::to_string(config.size()) + "\r\n";
     for (const std::string& word : config) reply += Bulk(word);

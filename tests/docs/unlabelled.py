@@ -1,6 +1,5 @@
 """The blocks without a language: what their text looks like says what they are."""
 import contextlib
-import hashlib
 import itertools
 import re
 import shlex
@@ -30,14 +29,7 @@ def compare_command(world: World, block: Block) -> None:
     """The block has the words that a client sends, with <names> for those that change."""
     shown = re.findall(r"<[^>]*>|\S+", block.text)
     script = re.findall(r"<sha1 of (\w+\.lua)>", block.text)[0]
-    scripts = world.root / "lib/scripts"
-    text = re.sub(
-        rb"-- include (\w+)\n",
-        lambda part: b"\n" + next(scripts.glob(f"*/parts/{part[1].decode()}.lua")).read_bytes(),
-        (scripts / "lock" / script).read_bytes(),
-    )
-    text = re.sub(rb"(?m)^ *(--.*)?", b"", text)
-    shown[1] = hashlib.sha1(text).hexdigest()
+    shown[1] = (world.build / "lua" / script).read_text().split()[-1]  # The file ends with its hash.
     lock = next(word.removeprefix("lock:") for word in shown if word.startswith("lock:"))
     nodes = ",".join(f"redis://{host}" for host in NODES)
     sent: list[list[str]] = []

@@ -18,7 +18,7 @@ const std::string kLongFields(981, 'x');
 constexpr int kLongLinesThatFit = 59;
 
 // Moves all times in the heartbeats and in the guard, and the expiry, ARGV[1] ms into the past.
-constexpr core::Script kAgeScript = {"age", "", R"lua(
+constexpr std::string_view kAgeText = R"lua(
 local function aged(text)
   local function earlier(time) return string.format('%.0f', time - ARGV[1]) end
   return (string.gsub(text, string.rep('%d', 13), earlier))
@@ -28,7 +28,8 @@ local guard = redis.call('HGETALL', KEYS[2])
 for i = 1, #guard, 2 do
   redis.call('HSET', KEYS[2], guard[i], aged(guard[i + 1]))
 end
-return redis.call('SET', KEYS[1], aged(redis.call('GET', KEYS[1])), 'PX', left_ms))lua"};
+return redis.call('SET', KEYS[1], aged(redis.call('GET', KEYS[1])), 'PX', left_ms))lua";
+constexpr core::Script kAgeScript = {"age", "", &kAgeText};
 
 std::string IdOf(int number) { return absl::StrCat(100 + number); }
 
@@ -64,7 +65,7 @@ class HeartbeatScriptTest : public ::testing::Test {
   }
 
   std::string Run(const core::Script& script, const Words& arguments) {
-    Words words = {"EVAL", std::string(script.text), "2", kKey, kGuard};
+    Words words = {"EVAL", script.Text(), "2", kKey, kGuard};
     words.insert(words.end(), arguments.begin(), arguments.end());
     return server_.Command(words);
   }
@@ -263,7 +264,7 @@ TEST_F(HeartbeatWithoutSetRangeTest, Rewrites) {
 
 TEST_F(HeartbeatScriptTest, RewritesIfAServerThatCannotBeAskedRefusesSetRange) {
   const std::string text = absl::StrCat("local redis = {call = redis.call, pcall = redis.pcall}\n",
-                                        std::string(core::kHeartbeatScript.text));
+                                        core::kHeartbeatScript.Text());
   ASSERT_EQ(server_.Command({"ACL", "SETUSER", "default", "-setrange"}), "OK");
   for (const char* id : {"a", "b", "a"}) BeatWith({"on Redis 6", "", text}, id, "host");
   EXPECT_THAT(Ids(), ElementsAre("a", "b"));

@@ -36,7 +36,7 @@ class ScriptNode {
 
   // A status, string or number as it is; an array as lines.
   std::string Run(const core::Script& script, const Words& keys, const Words& arguments) {
-    Words words = {"EVAL", std::string(script.text), std::to_string(keys.size())};
+    Words words = {"EVAL", script.Text(), std::to_string(keys.size())};
     words.insert(words.end(), keys.begin(), keys.end());
     words.insert(words.end(), arguments.begin(), arguments.end());
     return server_.Command(words);

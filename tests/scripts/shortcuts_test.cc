@@ -413,10 +413,8 @@ std::string FindDifference(const Shortcut& shortcut, bool with_mistake, std::uin
   constexpr int kCallsUntilReset = 60;
   FrozenServer server(kListeningClients);
   Callers callers(server, seed, shortcut);
-  const auto text_of = [&](const Script& script) {
-    return shortcut.is_in_wrapper ? script.wrapped->text : script.text;
-  };
-  const std::string intact(text_of(*shortcut.script));
+  const Script& script = shortcut.is_in_wrapper ? *shortcut.script->wrapped : *shortcut.script;
+  const std::string intact = script.Text();
   const std::string with_shortcut = with_mistake ? Edited(intact, shortcut.mistake) : intact;
   std::string general = intact;
   for (const Shortcut& each : kShortcuts) {

@@ -25,7 +25,7 @@ class WaiveScriptTest : public ::testing::Test {
         " end\n"
         "  return real.pcall(command, ...)\n"
         "end}\n",
-        std::string(core::kWaiveScript.text));
+        core::kWaiveScript.Text());
     const std::string answer =
         node_.Command({"EVAL", script, "1", kGuard, client_now_, was_open_, fingerprint_});
     return answer.substr(0, answer.find('\n'));

@@ -95,7 +95,8 @@ TEST(LuaNodeTest, KnowsAScriptFromItsTextUntilItRestarts) {
   LuaRunner lua;
   LuaNode node(lua, 1);
   Reply reply;
-  const Script script = {"test", "sha1", "return KEYS[1]"};
+  const std::string_view text = "return KEYS[1]";
+  const Script script = {"test", "sha1", &text};
   const std::string_view key[] = {"k"};
   const auto eval_sha = [&] {
     node.EvalSha(script.sha1, key, {}, 0, reply);

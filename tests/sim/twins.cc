@@ -125,7 +125,7 @@ void Twins::Command(const std::vector<std::string>& argv) {
 
 void Twins::Eval(const Script& script, const std::vector<std::string>& keys,
                  const std::vector<std::string>& arguments) {
-  SendScript("EVAL", std::string(script.text), keys, arguments);
+  SendScript("EVAL", script.Text(), keys, arguments);
   model_.Eval(script, Views(keys), Views(arguments), now_us_, asked_.back().answer);
 }
 

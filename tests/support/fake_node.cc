@@ -21,9 +21,9 @@ std::array<const core::Script*, 12> Scripts() {
 
 std::string LoadedSha(const std::string& text) {
   for (const core::Script* script : Scripts()) {
-    if (script->text == text) return Bulk(script->sha1);
+    if (script->Text() == text) return Bulk(script->sha1);
     const core::Script* const wrapped = script->wrapped;
-    if (wrapped != nullptr && wrapped->text == text) return Bulk(wrapped->sha1);
+    if (wrapped != nullptr && wrapped->Text() == text) return Bulk(wrapped->sha1);
   }
   return "-ERR not a script of this project\r\n";
 }
@@ -43,7 +43,8 @@ std::string Admitted() {
 }  // namespace
 
 bool IsCallOf(const Argv& argv, const core::Script* script) {
-  return script != nullptr && (argv.at(1) == script->sha1 || argv.at(1) == script->text);
+  if (script == nullptr) return false;
+  return argv.at(1) == (Lower(argv.at(0)) == "eval" ? script->Text() : script->sha1);
 }
 
 std::string NameOf(const Argv& argv) {

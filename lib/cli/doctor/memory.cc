@@ -37,7 +37,7 @@ std::optional<std::uint64_t> MeasureGuard(const ClientOptions& options, std::siz
   const auto redis = BlockingRedis::Create(RedisOptionsOf(options, index));
   if (!redis.ok()) return std::nullopt;
   const auto reply =
-      redis->Execute(holdfast::Command("EVAL", core::kMeasureGuardScript.text, 1, guard_key));
+      redis->Execute(holdfast::Command("EVAL", core::kMeasureGuardScript.Text(), 1, guard_key));
   if (!reply.ok() || !reply->is_integer()) return std::nullopt;
   return static_cast<std::uint64_t>(reply->integer());
 }

@@ -4,6 +4,12 @@
 
 namespace holdfast::core {
 
+std::string Script::Text() const {
+  std::string text;
+  for (const std::uint16_t position : order) text += pieces[position];
+  return text;
+}
+
 void ScriptCall::Clear(const Script& script, bool with_text) {
   script_ = &script;
   with_text_ = with_text;
@@ -33,7 +39,8 @@ void ScriptCall::ArgumentsOfServer(std::int64_t first, std::string_view second) 
 
 void ScriptCall::AppendTo(std::string& out) const {
   const Digits key_count(static_cast<std::int64_t>(key_count_));
-  const std::string_view script = with_text_ ? sent_script().text : sent_script().sha1;
+  const std::string text = with_text_ ? sent_script().Text() : std::string();
+  const std::string_view script = with_text_ ? text : sent_script().sha1;
   const std::array<std::string_view, 3> head = {with_text_ ? "EVAL" : "EVALSHA", script,
                                                 key_count.view()};
   const std::string_view arguments = arguments_.text();

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -12,11 +13,18 @@
 
 namespace holdfast::core {
 
-// A Lua script that runs on servers.
+// A Lua script that runs on servers. Scripts have much text in common, so each is a sequence of
+// pieces from a shared table.
 struct Script {
+  static constexpr std::uint16_t kOnlyPiece[] = {0};
+
+  // Joins the pieces. The result is not kept, because a server rarely needs more than the SHA-1.
+  std::string Text() const;
+
   std::string_view name;
   std::string_view sha1;  // 40 hexadecimal digits, for EVALSHA.
-  std::string_view text;
+  const std::string_view* pieces = nullptr;
+  std::span<const std::uint16_t> order = kOnlyPiece;  // Positions in `pieces`.
   // The same script inside a wrapper that protects its keys from eviction, or null if it needs none
   // (docs/internals/eviction.md).
   const Script* wrapped = nullptr;

@@ -312,7 +312,7 @@ bool LuaRunner::PushFunction(const Script& script, Reply& reply) {
     lua_rawgeti(lua_.get(), LUA_REGISTRYINDEX, found->second);
     return true;
   }
-  std::string text(script.text);
+  std::string text = script.Text();
   for (const auto& [before, after] : replacements_) {
     absl::StrReplaceAll({{ToAbsl(before), ToAbsl(after)}}, &text);
   }

@@ -6,7 +6,8 @@ namespace {
 
 const TimePoint kNow{100s};
 
-constexpr Script kScript = {"name", "0123456789012345678901234567890123456789", "return 1"};
+constexpr std::string_view kScriptText = "return 1";
+constexpr Script kScript = {"name", "0123456789012345678901234567890123456789", &kScriptText};
 constexpr std::string_view kCall = "*4\r\n$4\r\nEVAL\r\n$8\r\nreturn 1\r\n$1\r\n1\r\n$1\r\nk\r\n";
 
 // Writes down what it is told, and then does as the test says.

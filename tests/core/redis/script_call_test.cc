@@ -4,7 +4,9 @@
 namespace holdfast::core::script_call_test {
 namespace {
 
-constexpr Script kScript = {"name", "0123456789012345678901234567890123456789", "return 1"};
+constexpr std::string_view kPieces[] = {" 1", "unused", "return"};
+constexpr std::uint16_t kOrder[] = {2, 0};
+constexpr Script kScript = {"name", "0123456789012345678901234567890123456789", kPieces, kOrder};
 
 TEST(ScriptCallTest, NamesTheScriptByItsHash) {
   ScriptCall call(kScript, false);
@@ -59,7 +61,8 @@ TEST(ScriptCallTest, ArgumentsOfAServerKeepTheirPlace) {
 }
 
 TEST(ScriptCallTest, IsBlankAfterItWasCleared) {
-  constexpr Script kOther = {"other", "9876543210987654321098765432109876543210", "return 2"};
+  static constexpr std::string_view kOtherText = "return 2";
+  constexpr Script kOther = {"other", "9876543210987654321098765432109876543210", &kOtherText};
   ScriptCall call(kScript, true);
   call.Key("k");
   call.Argument("a");

@@ -67,7 +67,7 @@ TEST_F(BackgroundReleaseTest, ReportsAKnownLossAndCountsAnUnknownOne) {
 TEST_F(BackgroundReleaseTest, RefusesNoCallIfOnlyItsScriptIsMissing) {
   ExpectNoRefusal(client_, [&] {
     server_.Command({"SCRIPT", "FLUSH"});
-    server_.Command({"SCRIPT", "LOAD", std::string(core::kAcquireScript.text)});
+    server_.Command({"SCRIPT", "LOAD", core::kAcquireScript.Text()});
   });
 }
 

@@ -28,7 +28,7 @@ class LostAnswerTest : public ::testing::Test {
     for (const core::Script* script :
          {&core::kWaitScript, &core::kLeaveScript, &core::kShareAcquireScript,
           &core::kShareReleaseScript, &core::kEndedScript}) {
-      server_.Command({"SCRIPT", "LOAD", std::string(script->text)});
+      server_.Command({"SCRIPT", "LOAD", script->Text()});
     }
   }
 

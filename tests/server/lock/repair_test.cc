@@ -19,7 +19,7 @@ class RepairTest : public ::testing::Test {
     for (const auto& node : nodes_) {
       for (const core::Script* script :
            {&core::kAcquireScript, &core::kExtendScript, &core::kReleaseScript}) {
-        node->Command({"SCRIPT", "LOAD", std::string(script->text)});
+        node->Command({"SCRIPT", "LOAD", script->Text()});
       }
     }
   }
@@ -187,7 +187,7 @@ TEST(RepairManyTest, AllLocksOfAClientAreRepairedAfterARestart) {
       TimeOf([&] { EXPECT_TRUE(Eventually([&] { return HasSpare(client); }, ttl + kPatience)); });
   printf("%d locks repaired in %d ms; %d calls with a script's text (repair has %zu bytes)\n",
          count, static_cast<int>(took.count()), nodes[0].CallsOf("eval"),
-         core::kRepairScript.text.size());
+         core::kRepairScript.Text().size());
   EXPECT_EQ(StatsOf(client).lost, 0U);
   EXPECT_EQ(nodes[0].Command({"EVAL", "return #redis.call('KEYS', 'lock:*')", "0"}),
             std::to_string(count));

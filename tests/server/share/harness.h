@@ -70,8 +70,8 @@ class ShareTest : public ::testing::Test {
   // first.
   void SetUp() override {
     for (const auto& node : nodes_) {
-      node->Command({"SCRIPT", "LOAD", std::string(core::kShareAcquireScript.text)});
-      node->Command({"SCRIPT", "LOAD", std::string(core::kShareReleaseScript.text)});
+      node->Command({"SCRIPT", "LOAD", core::kShareAcquireScript.Text()});
+      node->Command({"SCRIPT", "LOAD", core::kShareReleaseScript.Text()});
     }
   }
 

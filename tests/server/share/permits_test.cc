@@ -136,7 +136,7 @@ TEST_F(PermitsTest, AHolderWhoseClockHasDriftedDoesNotUndoAResize) {
   ASSERT_THAT(bob_.Resize("a", 2), IsOk());
   const std::int64_t asked = std::stoll(nodes_[0].Command({"TIME"})) * 1'000 + 3'600'000;
   EXPECT_EQ(nodes_[0].Command({"EVAL",
-                               std::string(core::kShareReleaseScript.text),
+                               core::kShareReleaseScript.Text(),
                                "3",
                                "holdfast:guard",
                                "lock:a",

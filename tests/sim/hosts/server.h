@@ -23,7 +23,7 @@ class CalledScripts {
   const Script* CalledBy(const CommandWords& words) const {
     if (!words[0].starts_with("EVAL")) return nullptr;
     for (const Script* script : scripts_) {
-      if (words[1] == script->sha1 || words[1] == script->text) return script;
+      if (words[1] == (words[0] == "EVAL" ? script->Text() : script->sha1)) return script;
     }
     return nullptr;
   }
@@ -49,7 +49,7 @@ struct BasicServer {
 
   // Returns the bytes of the reply to a command that is none of the CalledScripts.
   std::string Answer(const CommandWords& words, ServerFacts facts) {
-    if (words.back() == kReceiptScript.text) loaded_in = node.redis().run_id();
+    if (words.back() == kReceiptScript.Text()) loaded_in = node.redis().run_id();
     facts.has_scripts = loaded_in == node.redis().run_id();
     return facts.ReplyTo(words);
   }

@@ -22,13 +22,13 @@ add_executable(mutate mutate.cc)
 target_link_libraries(mutate PRIVATE holdfast_flags)
 add_custom_command(
   OUTPUT ${mutated}
-  COMMAND mutate ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR} ${mutants}
-  DEPENDS mutate ${mutants} ${touched} ${lua_files}
+  COMMAND mutate ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/lua ${CMAKE_CURRENT_BINARY_DIR} ${mutants}
+  DEPENDS mutate ${mutants} ${touched} holdfast_lua ${PROJECT_BINARY_DIR}/scripts.cc
   VERBATIM)
 add_custom_target(mutated_sources ALL DEPENDS ${mutated})
 
 add_test(NAME sim_stale_mutants COMMAND ${CMAKE_COMMAND} -DMUTATE=$<TARGET_FILE:mutate>
-  -DSOURCE=${PROJECT_SOURCE_DIR} -DWORK=${CMAKE_CURRENT_BINARY_DIR}/stale
+  -DSOURCE=${PROJECT_SOURCE_DIR} -DLUA=${PROJECT_BINARY_DIR}/lua -DWORK=${CMAKE_CURRENT_BINARY_DIR}/stale
   -P ${CMAKE_CURRENT_SOURCE_DIR}/stale_test.cmake)
 set_tests_properties(sim_stale_mutants PROPERTIES LABELS sim TIMEOUT 30)
 
@@ -42,7 +42,7 @@ set(intact ${core_sources})
 list(REMOVE_ITEM intact ${touched})
 add_library(holdfast_core_mutants OBJECT mutants.cc ${mutated} ${intact}
   ${PROJECT_BINARY_DIR}/scripts.cc)
-add_dependencies(holdfast_core_mutants holdfast_core mutated_sources)
+add_dependencies(holdfast_core_mutants mutated_sources)
 compile_in_units(holdfast_core_mutants)
 target_compile_definitions(holdfast_core_mutants PRIVATE HOLDFAST_ASSERTIONS)
 # A fault may reach into the private state of another part.

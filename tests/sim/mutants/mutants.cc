@@ -1,8 +1,6 @@
 #include "sim/mutants.h"
 
 #include <algorithm>
-#include <cstdio>
-#include <cstdlib>
 #include <map>
 #include <string>
 
@@ -11,16 +9,25 @@
 namespace holdfast::mutants {
 namespace {
 
+// Returns the position at which the line with this index begins.
+std::size_t StartOfLine(std::string_view text, std::size_t index) {
+  std::size_t start = 0;
+  for (std::size_t line = 0; line < index; ++line) start = text.find('\n', start) + 1;
+  return start;
+}
+
 class MutatedScript {
  public:
-  MutatedScript(const core::Script& intact, const ScriptEdit& edit)
-      : sha1_(std::to_string(edit.mutant) + "-" + std::string(intact.name)), text_(intact.text) {
-    if (text_.size() != edit.intact_size) {
-      std::fprintf(stderr, "mutate and embed.cmake disagree on the script %s\n", sha1_.c_str());
-      std::abort();
+  MutatedScript(const core::Script& intact, std::span<const ScriptEdit> edits)
+      : sha1_(std::to_string(selected) + "-" + std::string(intact.name)), text_(intact.Text()) {
+    for (const ScriptEdit& edit : edits) {
+      if (edit.script_name != intact.name) continue;
+      const std::size_t start = StartOfLine(text_, edit.first_line);
+      const std::size_t end = StartOfLine(text_, edit.first_line + edit.line_count);
+      text_.replace(start, end - start, edit.inserted);
     }
-    text_.replace(edit.start, edit.removed_size, edit.inserted);
-    script_ = {.name = intact.name, .sha1 = sha1_, .text = text_};
+    piece_ = text_;
+    script_ = {.name = intact.name, .sha1 = sha1_, .pieces = &piece_};
   }
   MutatedScript(const MutatedScript&) = delete;
   MutatedScript& operator=(const MutatedScript&) = delete;
@@ -30,6 +37,7 @@ class MutatedScript {
  private:
   std::string sha1_;  // This is fake, but unique.
   std::string text_;
+  std::string_view piece_;
   core::Script script_;
 };
 
@@ -49,13 +57,10 @@ bool Select(std::string_view name) {
 
 const core::Script& ScriptOf(const core::Script& script) {
   static std::map<const ScriptEdit*, MutatedScript> mutated;
-  const auto first = std::ranges::lower_bound(kScriptEdits, selected, {}, &ScriptEdit::mutant);
-  const auto end = std::ranges::upper_bound(kScriptEdits, selected, {}, &ScriptEdit::mutant);
-  for (const ScriptEdit& edit : std::span(first, end)) {
-    if (edit.script_name != script.name) continue;
-    return mutated.try_emplace(&edit, script, edit).first->second.script();
-  }
-  return script;
+  const auto edits = std::ranges::equal_range(kScriptEdits, selected, {}, &ScriptEdit::mutant);
+  const auto edit = std::ranges::find(edits, script.name, &ScriptEdit::script_name);
+  if (edit == edits.end()) return script;
+  return mutated.try_emplace(&*edit, script, edits).first->second.script();
 }
 
 }  // namespace holdfast::mutants

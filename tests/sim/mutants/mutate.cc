@@ -1,6 +1,7 @@
 // Writes the sources of lib/ with deliberate faults in them, each behind a condition, and a table
 // of these:
-//   mutate SOURCE_DIRECTORY OUTPUT_DIRECTORY NAME.mutant...
+//   mutate SOURCE_DIRECTORY LUA_DIRECTORY OUTPUT_DIRECTORY NAME.mutant...
+// LUA_DIRECTORY has the whole scripts and parts that lib/scripts/embed.cmake has written.
 // A mutant is a text: lines that start with "# " say which rule it breaks; then come hunks, each
 // with a line "--- lib/..." that names a file, the lines of it that are replaced behind a '-', and
 // those that replace them behind a '+'. What is replaced are whole statements that nothing behind
@@ -12,7 +13,7 @@
 #include <iomanip>
 #include <iostream>
 #include <map>
-#include <set>
+#include <ranges>
 #include <sstream>
 #include <string>
 #include <string_view>
@@ -22,8 +23,6 @@
 namespace {
 
 using Lines = std::vector<std::string>;
-
-constexpr char kScripts[] = "lib/scripts";
 
 struct Hunk {
   std::string file;
@@ -132,13 +131,12 @@ std::string InCpp(const Place& place) {
   return text + "} else {\n" + Joined(place.minus) + "}\n";
 }
 
-// Returns the file with each place replaced by the result of `as_text`.
-template <class AsText>
-std::string Replaced(const Lines& lines, const Places& places, AsText as_text) {
+// Returns the C++ file with the conditions of InCpp() at each place.
+std::string Replaced(const Lines& lines, const Places& places) {
   std::string text;
   for (std::size_t i = 0; i < lines.size();) {
     const auto place = places.find(i);
-    text += place == places.end() ? lines[i] + "\n" : as_text(place->second);
+    text += place == places.end() ? lines[i] + "\n" : InCpp(place->second);
     i += place == places.end() ? 1 : place->second.minus.size();
   }
   return text;
@@ -160,176 +158,100 @@ void WriteCore(const std::vector<Mutant>& mutants, const std::filesystem::path& 
     const std::string head =
         "// Made from " + file + " by mutate.\n#include <map>\n#include " + "\"sim/mutants.h\"\n";
     Write(output / std::filesystem::path(file).filename(),
-          head + Replaced(ReadLines(source / file), places, InCpp));
+          head + Replaced(ReadLines(source / file), places));
   }
 }
 
-// As lib/scripts/embed.cmake does it.
-std::string WithoutCommentLines(const std::string& script) {
-  std::istringstream lines(script);
+// A line of a whole script.
+struct ScriptLine {
+  std::string script_name;
+  std::size_t index;
+};
+// Where each line of the Lua sources stands in the scripts, by its file and its index there.
+using LineUses = std::multimap<std::pair<std::string, std::size_t>, ScriptLine>;
+
+// Follows the origins that begin the pieces of a whole script, such as --[[lock/acquire.lua:12]].
+void AddUses(const std::filesystem::path& path, const std::string& script_name, LineUses& uses) {
+  constexpr std::string_view kOriginStart = "--[[";
+  std::pair<std::string, std::size_t> origin;
+  std::size_t index = 0;
+  Lines lines = ReadLines(path);
+  lines.pop_back();  // This line only states the hash.
+  for (const std::string& line : lines) {
+    if (line.starts_with(kOriginStart)) {
+      const std::size_t colon = line.find(':');
+      origin.first = "lib/scripts/" + line.substr(0, colon).substr(kOriginStart.size());
+      origin.second = std::stoul(line.substr(colon + 1)) - 1;
+    }
+    uses.emplace(origin, ScriptLine{script_name, index++});
+    ++origin.second;
+  }
+}
+
+LineUses FindUses(const std::filesystem::path& lua) {
+  LineUses uses;
+  for (const std::filesystem::path path : std::filesystem::directory_iterator(lua)) {
+    if (path.extension() == ".lua") AddUses(path, path.stem(), uses);
+  }
+  for (const std::filesystem::path path : std::filesystem::directory_iterator(lua / "wrapped")) {
+    AddUses(path, "wrapped " + path.stem().string(), uses);
+  }
+  return uses;
+}
+
+// Returns the new lines of a hunk, with the whole part in place of each `-- include`.
+std::string NewLua(const Hunk& hunk, const std::filesystem::path& lua) {
+  constexpr std::string_view kInclude = "-- include ";
   std::string text;
-  for (std::string line; std::getline(lines, line);) {
-    line.erase(0, line.find_first_not_of(' '));
-    if (!line.starts_with("--")) text += line;
-    text += "\n";
+  for (const std::string& line : hunk.plus) {
+    const std::size_t start = line.find(kInclude);
+    if (start == line.npos) {
+      text += line + "\n";
+    } else {
+      text += Joined(ReadLines(lua / "parts" / (line.substr(start + kInclude.size()) + ".lua")));
+    }
   }
   return text;
 }
 
-// The Lua files, by their names. The paths start at the source directory.
-struct LuaFiles {
-  std::map<std::string, std::string> scripts;
-  std::map<std::string, std::string> wrappers;
-  std::map<std::string, std::string> parts;
-};
-
-LuaFiles FindLuaFiles(const std::filesystem::path& source) {
-  LuaFiles files;
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(source / kScripts)) {
-    const std::filesystem::path path = entry.path().lexically_relative(source);
-    if (path.extension() != ".lua") continue;
-    const std::string folder = path.parent_path().filename();
-    if (folder == "parts") {
-      files.parts[path.stem()] = path;
-    } else if (folder == "eviction") {
-      files.wrappers[path.stem()] = path;
-    } else {
-      files.scripts[path.stem()] = path;
+// Returns the initializers of the mutant's ScriptEdits (table.h). A hunk changes all scripts that
+// include its file, with and without their wrappers.
+std::string Edits(const Mutant& mutant, int number, const LineUses& uses,
+                  const std::filesystem::path& source, const std::filesystem::path& lua) {
+  std::map<std::string, Places> scripts;
+  for (const Hunk& hunk : mutant.hunks) {
+    if (!hunk.file.ends_with(".lua")) continue;
+    const std::size_t start = Find(ReadLines(source / hunk.file), hunk, mutant.name);
+    const auto where = [&] { return mutant.name + ".mutant, " + hunk.file; };
+    if (Joined(hunk.minus).contains("-- include ")) Fail(where() + ": a hunk replaces an include");
+    const auto [first, end] = uses.equal_range({hunk.file, start});
+    if (first == end) Fail(where() + ": no script includes this file");
+    const Hunk whole = {hunk.file, hunk.minus, {NewLua(hunk, lua)}};
+    for (const ScriptLine& use : std::ranges::subrange(first, end) | std::views::values) {
+      Add(scripts[use.script_name], use.index, whole, number, mutant.name);
     }
-  }
-  return files;
-}
-
-// Puts a script together as lib/scripts/embed.cmake does, but with a mutant's hunks.
-class Assembler {
- public:
-  Assembler(const std::filesystem::path& source, const LuaFiles& lua, const Mutant& mutant,
-            std::string script_file)
-      : source_(source), lua_(lua), mutant_(mutant), script_file_(std::move(script_file)) {}
-
-  // `file` is that of the script or of its wrapper.
-  std::string Assemble(const std::string& file) { return WithoutCommentLines(Expand(file)); }
-  // The files that the text consists of.
-  const std::set<std::string>& files() const { return files_; }
-
- private:
-  std::string Expand(const std::string& file) {
-    files_.insert(file);
-    const Lines lines = ReadLines(source_ / file);
-    Places places;
-    for (const Hunk& hunk : mutant_.hunks) {
-      if (hunk.file != file) continue;
-      Add(places, Find(lines, hunk, mutant_.name), hunk, 0, mutant_.name);
-    }
-    CheckOverlaps(places, file);
-    std::string text = Replaced(
-        lines, places, [&](const Place& place) { return Joined(place.plus.begin()->second); });
-    constexpr std::string_view kInclude = "-- include ";
-    for (std::size_t at = text.find(kInclude); at != std::string::npos; at = text.find(kInclude)) {
-      const std::size_t end = text.find('\n', at);
-      const std::string name = text.substr(at + kInclude.size(), end - at - kInclude.size());
-      const std::string& included = name == "WRAPPED_SCRIPT" ? script_file_ : lua_.parts.at(name);
-      text.replace(at, end + 1 - at, "\n" + Expand(included));
-    }
-    return text;
-  }
-
-  const std::filesystem::path& source_;
-  const LuaFiles& lua_;
-  const Mutant& mutant_;
-  const std::string script_file_;
-  std::set<std::string> files_;
-};
-
-// A script without any mutant, alone or inside its wrapper.
-struct IntactScript {
-  std::string script_file;
-  std::string outer_file;  // The wrapper, or else the script again.
-  std::string text = {};
-  std::set<std::string> files = {};
-};
-using IntactScripts = std::map<std::string, IntactScript>;  // By Script::name.
-
-// Returns the names in the wrapper's line "-- Wraps: a, b".
-Lines WrappedBy(const std::filesystem::path& wrapper) {
-  constexpr std::string_view kWraps = "-- Wraps: ";
-  Lines names;
-  for (std::string line : ReadLines(wrapper)) {
-    if (!line.starts_with(kWraps)) continue;
-    std::erase(line, ',');
-    std::istringstream words(line.substr(kWraps.size()));
-    for (std::string name; words >> name;) names.push_back(name);
-  }
-  return names;
-}
-
-IntactScripts ReadScripts(const std::filesystem::path& source, const LuaFiles& lua) {
-  IntactScripts scripts;
-  for (const auto& [name, file] : lua.scripts) {
-    scripts[name] = {.script_file = file, .outer_file = file};
-  }
-  for (const auto& [wrapper, file] : lua.wrappers) {
-    for (const std::string& name : WrappedBy(source / file)) {
-      scripts["wrapped " + name] = {.script_file = lua.scripts.at(name), .outer_file = file};
-    }
-  }
-  const Mutant no_mutant;
-  for (auto& [name, script] : scripts) {
-    Assembler assembler(source, lua, no_mutant, script.script_file);
-    script.text = assembler.Assemble(script.outer_file);
-    script.files = assembler.files();
-  }
-  return scripts;
-}
-
-// Returns the initializer of a ScriptEdit (table.h).
-std::string Edit(int number, const std::string& name, std::string_view intact,
-                 std::string_view mutated) {
-  const std::size_t intact_size = intact.size();
-  std::size_t start = 0;
-  while (!intact.empty() && mutated.starts_with(intact.front())) {
-    intact.remove_prefix(1);
-    mutated.remove_prefix(1);
-    ++start;
-  }
-  while (!intact.empty() && mutated.ends_with(intact.back())) {
-    intact.remove_suffix(1);
-    mutated.remove_suffix(1);
   }
   std::stringstream code;
-  code << "    {" << number << ", " << std::quoted(name) << ", " << intact_size << ", " << start
-       << ", " << intact.size() << ", R\"lua(" << mutated << ")lua\"},\n";
+  for (const auto& [name, places] : scripts) {
+    CheckOverlaps(places, name);
+    for (const auto& [index, place] : places | std::views::reverse) {
+      code << "    {" << number << ", " << std::quoted(name) << ", " << index << ", "
+           << place.minus.size() << ", R\"lua(" << place.plus.at(number).front() << ")lua\"},\n";
+    }
+  }
   return code.str();
 }
 
-// A hunk changes all scripts that include its file, with and without their wrappers.
-std::string Edits(const Mutant& mutant, int number, const IntactScripts& scripts,
-                  const std::filesystem::path& source, const LuaFiles& lua) {
-  const auto in_lua = [](const Hunk& hunk) { return hunk.file.ends_with(".lua"); };
-  if (std::ranges::none_of(mutant.hunks, in_lua)) return "";
-  std::string code;
-  for (const auto& [name, script] : scripts) {
-    const std::set<std::string>& files = script.files;
-    const auto is_included = [&files](const Hunk& hunk) { return files.contains(hunk.file); };
-    if (std::ranges::none_of(mutant.hunks, is_included)) continue;
-    Assembler assembler(source, lua, mutant, script.script_file);
-    const std::string text = assembler.Assemble(script.outer_file);
-    if (text != script.text) code += Edit(number, name, script.text, text);
-  }
-  if (code.empty()) Fail(mutant.name + ".mutant changes no script");
-  return code;
-}
-
-std::string Table(const std::vector<Mutant>& mutants, const std::filesystem::path& source) {
+std::string Table(const std::vector<Mutant>& mutants, const std::filesystem::path& source,
+                  const std::filesystem::path& lua) {
   std::stringstream list;
-  const LuaFiles lua = FindLuaFiles(source);
-  const IntactScripts scripts = ReadScripts(source, lua);
+  const LineUses uses = FindUses(lua);
   std::string edits;
   for (std::size_t m = 0; m < mutants.size(); ++m) {
     const Mutant& mutant = mutants[m];
     list << "    {" << std::quoted(mutant.name) << ", " << std::quoted(mutant.description) << ", "
          << (mutant.hunks.empty() ? "true" : "false") << "},\n";
-    edits += Edits(mutant, static_cast<int>(m), scripts, source, lua);
+    edits += Edits(mutant, static_cast<int>(m), uses, source, lua);
   }
   return "// Made by mutate.\n#include \"sim/mutants/table.h\"\n\nnamespace holdfast::mutants {\n"
          "namespace {\nconst Mutant list[] = {\n" +
@@ -342,10 +264,11 @@ std::string Table(const std::vector<Mutant>& mutants, const std::filesystem::pat
 }  // namespace
 
 int main(int count, char** words) {
-  if (count < 4) Fail("usage: mutate SOURCE_DIRECTORY OUTPUT_DIRECTORY NAME.mutant...");
+  if (count < 5)
+    Fail("usage: mutate SOURCE_DIRECTORY LUA_DIRECTORY OUTPUT_DIRECTORY NAME.mutant...");
   std::vector<Mutant> mutants;
-  for (int i = 3; i < count; ++i) mutants.push_back(ReadMutant(words[i]));
+  for (int i = 4; i < count; ++i) mutants.push_back(ReadMutant(words[i]));
   std::ranges::sort(mutants, {}, &Mutant::name);
-  WriteCore(mutants, words[1], words[2]);
-  Write(std::filesystem::path(words[2]) / "table.cc", Table(mutants, words[1]));
+  WriteCore(mutants, words[1], words[3]);
+  Write(std::filesystem::path(words[3]) / "table.cc", Table(mutants, words[1], words[2]));
 }

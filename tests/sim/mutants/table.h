@@ -10,18 +10,18 @@
 
 namespace holdfast::mutants {
 
-// How a mutant changes the text of one script. Whole texts would take long to compile.
+// Replaces some lines of one script. Whole texts would take long to compile.
 struct ScriptEdit {
   int mutant;
   std::string_view script_name;
-  std::size_t intact_size;  // The length of the text that the edit applies to.
-  std::size_t start;
-  std::size_t removed_size;
+  std::size_t first_line;  // Counted from 0.
+  std::size_t line_count;
   std::string_view inserted;
 };
 
 extern const std::span<const Mutant> kMutants;
-extern const std::span<const ScriptEdit> kScriptEdits;  // Sorted by mutant.
+// These are sorted by mutant. The edits of one script go from its last line to its first.
+extern const std::span<const ScriptEdit> kScriptEdits;
 
 }  // namespace holdfast::mutants
 

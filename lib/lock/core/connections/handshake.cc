@@ -140,7 +140,7 @@ void Handshake::AskForScripts(Pipeline& pipeline) const {
               {"EVALSHA", kReceiptScript.sha1, "0"});
   if (!loads_marker_) return;
   PushCommand(pipeline, HandshakeStep::kLoadMarkerScript, deadline_,
-              {"SCRIPT", "LOAD", kMarkerScript.text});
+              {"SCRIPT", "LOAD", kMarkerScript.Text()});
 }
 
 Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline) {
@@ -163,7 +163,7 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline
     for (Tag load = HandshakeStep::kLoadFirstScript; load <= HandshakeStep::kLoadLastScript;
          ++load) {
       const Script& script = ScriptLoadedBy(load, result_.info);
-      PushCommand(pipeline, load, deadline_, {"SCRIPT", "LOAD", script.text});
+      PushCommand(pipeline, load, deadline_, {"SCRIPT", "LOAD", script.Text()});
     }
   }
   return state_;

@@ -24,11 +24,12 @@ std::string_view WordAfter(std::string_view start, std::string_view text) {
 
 // Returns the command that the script calls in this line, or "".
 std::string CommandInLine(const Script& script, std::size_t number) {
-  const std::vector<std::string> lines = absl::StrSplit(ToAbsl(script.text), '\n');
+  const std::string text = script.Text();
+  const std::vector<std::string> lines = absl::StrSplit(text, '\n');
   if (number == 0 || number > lines.size()) return "";
   const std::string& line = lines[number - 1];
   const bool is_repeated_write = line.ends_with("return call(...)");  // See allow_writes.lua.
-  if (is_repeated_write) return std::string(WordAfter("_when_full(redis.call, '", script.text));
+  if (is_repeated_write) return std::string(WordAfter("_when_full(redis.call, '", text));
   return std::string(WordAfter("redis.call('", line));
 }
 
@@ -44,7 +45,7 @@ std::string RefusedCommand(std::string_view error_reply, const Script& script) {
   std::string plain = CommandInLine(script, *number);
   if (script.wrapped == nullptr || error_reply.contains(script.sha1)) return plain;
   std::string wrapped = CommandInLine(*script.wrapped, *number);
-  if (plain.empty() || error_reply.find(script.wrapped->sha1) != error_reply.npos) return wrapped;
+  if (plain.empty() || error_reply.contains(script.wrapped->sha1)) return wrapped;
   // Valkey 9.1 leaves out the SHA-1, which would show whether the script ran inside its wrapper.
   return wrapped.empty() || wrapped == plain ? plain : plain + " or " + wrapped;
 }

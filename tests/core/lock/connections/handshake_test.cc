@@ -102,7 +102,7 @@ TEST_F(HandshakeTest, AReaderLoadsNoMarker) {
   Receive("-NOSCRIPT No matching script\r\n");
   for (const Script* script : kHandshakeScripts) Receive(Bulk(script->sha1));
   EXPECT_EQ(handshake_.state(), State::kDone);
-  EXPECT_EQ(pipeline_.StartWrite().find(kMarkerScript.text), std::string_view::npos);
+  EXPECT_EQ(pipeline_.StartWrite().find(kMarkerScript.Text()), std::string_view::npos);
 }
 
 TEST_F(HandshakeTest, LoadsTheWrappedScriptsOnAServerThatEvicts) {
@@ -114,7 +114,7 @@ TEST_F(HandshakeTest, LoadsTheWrappedScriptsOnAServerThatEvicts) {
     Receive(Bulk(script->wrapped != nullptr ? script->wrapped->sha1 : script->sha1));
   }
   EXPECT_EQ(handshake_.state(), State::kDone);
-  EXPECT_NE(pipeline_.StartWrite().find(kAcquireScript.wrapped->text), std::string_view::npos);
+  EXPECT_NE(pipeline_.StartWrite().find(kAcquireScript.wrapped->Text()), std::string_view::npos);
 }
 
 TEST_F(HandshakeTest, TakesOneRoundTripIfTheServerHasTheScripts) {
@@ -143,7 +143,7 @@ TEST_F(HandshakeTest, LoadsTheScriptsUnlessTheReceiptRuns) {
     for (const Script* script : {&kWatchScript, &kAdmitScript, &kOpenScript, &kAcquireScript,
                                  &kAcquireAllScript, &kFinaliseScript, &kReleaseScript,
                                  &kExtendScript, &kInspectScript, &kWaitScript, &kReceiptScript}) {
-      loads.push_back("['SCRIPT' 'LOAD' '" + std::string(script->text) + "']");
+      loads.push_back("['SCRIPT' 'LOAD' '" + script->Text() + "']");
       EXPECT_EQ(handshake_.state(), State::kUnderWay) << answer;
       Receive(Bulk(script->sha1));
     }

@@ -20,7 +20,7 @@ std::string ErrorAt(const char* error, const Script& script, std::int64_t line) 
 
 // Returns the error of the first line that has `code`.
 std::string ErrorAt(const char* error, const Script& script, std::string_view code) {
-  const std::string_view text = script.text;
+  const std::string text = script.Text();
   return ErrorAt(error, script, 1 + std::ranges::count(text.substr(0, text.find(code)), '\n'));
 }
 
@@ -66,7 +66,7 @@ TEST(RefusalsTest, OtherErrorsStayAsTheyAre) {
 
 TEST(RefusalsTest, TheLineIsFoundInTheWordsOfEachServer) {
   const auto line_of = [](const Script& script, std::string_view code) {
-    return 1 + std::ranges::count(script.text.substr(0, script.text.find(code)), '\n');
+    return 1 + std::ranges::count(script.Text().substr(0, script.Text().find(code)), '\n');
   };
   for (const Script* const script : {&kExtendScript, kExtendScript.wrapped}) {
     const auto line = line_of(*script, "redis.call('PEXPIRE'");
@@ -84,9 +84,10 @@ TEST(RefusalsTest, TheLineIsFoundInTheWordsOfEachServer) {
 }
 
 TEST(RefusalsTest, WithoutTheHashOfTheScriptBothOfItsFormsAreConsidered) {
-  const Script wrapped = {"wrapped", "2222", "redis.call('HGET')\nredis.call('SET')\n\n"};
-  const Script plain = {"plain", "1111", "redis.call('GET')\nredis.call('SET')\nredis.call('DEL')",
-                        &wrapped};
+  const std::string_view wrapped_text = "redis.call('HGET')\nredis.call('SET')\n\n";
+  const std::string_view plain_text = "redis.call('GET')\nredis.call('SET')\nredis.call('DEL')";
+  const Script wrapped = {"wrapped", "2222", &wrapped_text};
+  const Script plain = {"plain", "1111", &plain_text, Script::kOnlyPiece, &wrapped};
   const std::pair<int, std::string> lines[] = {{1, "GET or HGET"}, {2, "SET"}, {3, "DEL"}};
   for (const auto& [line, command] : lines) {
     const std::string error = absl::StrCat(kUnknown, " script: on @user_script:", line, ".");

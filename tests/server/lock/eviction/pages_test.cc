@@ -90,7 +90,7 @@ TEST_F(PagesTest, HoldersAreListedAgainOnceThereAre256) {
 TEST_F(PagesTest, AReleaseWithoutAWrapperIsNoticedByTheNextCall) {
   Hold(20, kReader);
   const std::string nonce = holders_.back().Detach().substr(0, kNonceLength);
-  ASSERT_EQ(server().Command({"EVAL",   std::string(core::kShareReleaseScript.text),
+  ASSERT_EQ(server().Command({"EVAL",   core::kShareReleaseScript.Text(),
                               "3",      kGuard,
                               "lock:a", "holdfast:fence:lock:a",
                               "0",      "0",

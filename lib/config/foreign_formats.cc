@@ -391,7 +391,7 @@ Table DataSourceRows() {
 }
 
 // Warns if `tool` would use another database for the file. Following the tool would move the locks
-// away from those of processes that run version 1.5.0.
+// away from those of processes that run version 2.0.0.
 void NoticeOtherDatabase(const ConfigValue& file, const char* tool, int theirs, int ours,
                          ConfigReader& reader) {
   if (theirs == ours) return;

@@ -141,7 +141,7 @@ std::string NoticeOfIgnored(const std::vector<std::string>& variables) {
       "move the settings into the argument");
 }
 
-// An unknown name gives only a warning here, so that a setup that works with 1.5.0 still starts.
+// An unknown name gives only a warning here, so that a setup that works with 2.0.0 still starts.
 void AddAcknowledgedWarnings(Config& config) {
   const char* const variable = setting::kAcknowledgedWarnings.variable;
   const std::string text = GetVariable(variable);

@@ -48,12 +48,6 @@ extern const Script kMeasureGuardScript;  // Estimates the memory that shadows t
 // server has it, the handshake need not load scripts (docs/internals/locks.md, Loading scripts).
 extern const Script kReceiptScript;
 
-// A script that is loaded but never run. Every client that can take locks loads it, so that the
-// `init` of version 1.5.0 sees that the server has been used. Its text must never change (rule 14).
-inline constexpr std::string_view kMarkerText = "return 'holdfast'";
-inline constexpr Script kMarkerScript = {"marker", "311a81292bb0d1fa1ec3a0954ca8bbf56e6fcd54",
-                                         &kMarkerText};
-
 // The key of a node's guard: a hash with metadata that says whether the node may grant locks
 // (docs/internals/locks.md, Admission).
 inline constexpr std::string_view kGuardKey = "holdfast:guard";

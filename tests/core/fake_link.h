@@ -103,7 +103,6 @@ struct ServerFacts {
     if (command[0] == "EVALSHA" && command[1] == kReceiptScript.sha1) {
       return has_scripts ? ":1\r\n" : "-NOSCRIPT No matching script.\r\n";
     }
-    if (command.back() == kMarkerScript.Text()) return Bulk(kMarkerScript.sha1);
     if (command[0] == "SCRIPT") return Bulk(HashOfHandshakeScript(command.back()));
     if (command[0] != "CONFIG") return ":0\r\n";
     std::string reply = "*" + std::to_string(config.size()) + "\r\n";

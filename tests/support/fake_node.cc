@@ -12,11 +12,11 @@ std::string Lower(std::string text) {
   return text;
 }
 
-std::array<const core::Script*, 12> Scripts() {
+std::array<const core::Script*, 11> Scripts() {
   return {&core::kAdmitScript,      &core::kOpenScript,     &core::kAcquireScript,
           &core::kAcquireAllScript, &core::kFinaliseScript, &core::kExtendScript,
           &core::kReleaseScript,    &core::kInspectScript,  &core::kWaitScript,
-          &core::kMarkerScript,     &core::kReceiptScript,  &core::kWatchScript};
+          &core::kReceiptScript,    &core::kWatchScript};
 }
 
 std::string LoadedSha(const std::string& text) {

@@ -49,19 +49,6 @@ TEST_F(InitTest, AnUnusedServerWaitsFromTheFirstContact) {
   EXPECT_EQ(Guard("till"), end) << "another call changes nothing";
 }
 
-// The init of version 1.5.0 looks for this hash, and takes a server without it for unused.
-TEST_F(InitTest, OnlyAClientThatTakesLocksLeavesTheMarker) {
-  const auto has_marker = [&] {
-    return server_.Command({"SCRIPT", "EXISTS", "311a81292bb0d1fa1ec3a0954ca8bbf56e6fcd54"});
-  };
-  ClientOptions reader = options_;
-  reader.read_only = true;
-  EXPECT_EQ(NewClient(reader, kNoWait).Nodes().value()[0].cause, NodeCause::kNotSetUp);
-  EXPECT_EQ(has_marker(), "0\n");
-  Use();
-  EXPECT_EQ(has_marker(), "1\n");
-}
-
 TEST_F(InitTest, NothingSkipsAForcedQuarantine) {
   AwaitUptime(3);
   options_.new_installation = true;

@@ -42,10 +42,7 @@ struct HandshakeStep {
     kTestScript,          // A script with keys in three hash slots.
     kCheckScriptsCached,  // EVALSHA of the script that is loaded last, to see if all are cached.
     kSetClientName,       // CLIENT SETNAME
-    // SCRIPT LOAD of the *marker*. It stays in the script cache, as a sign that a client that takes
-    // locks has connected.
-    kLoadMarkerScript,
-    kLoadFirstScript,  // SCRIPT LOAD of the first of kHandshakeScripts. The others follow.
+    kLoadFirstScript,     // SCRIPT LOAD of the first of kHandshakeScripts. The others follow.
     kLoadLastScript = kLoadFirstScript + std::size(kHandshakeScripts) - 1
   };
 };
@@ -71,7 +68,6 @@ bool IsOptionalStep(Tag tag) {
 
 // Returns the script that the SCRIPT LOAD with this tag loads on the server with this `info`.
 const Script& ScriptLoadedBy(Tag tag, const ServerInfo& info) {
-  if (tag < HandshakeStep::kLoadFirstScript) return kMarkerScript;
   const Script& script = *kHandshakeScripts[tag - HandshakeStep::kLoadFirstScript];
   const bool needs_wrapper = info.may_evict_keys() && script.wrapped != nullptr;
   return needs_wrapper ? *script.wrapped : script;
@@ -138,9 +134,6 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
 void Handshake::AskForScripts(Pipeline& pipeline) const {
   PushCommand(pipeline, HandshakeStep::kCheckScriptsCached, deadline_,
               {"EVALSHA", kReceiptScript.sha1, "0"});
-  if (!loads_marker_) return;
-  PushCommand(pipeline, HandshakeStep::kLoadMarkerScript, deadline_,
-              {"SCRIPT", "LOAD", kMarkerScript.Text()});
 }
 
 Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline) {
@@ -154,12 +147,11 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline
   ReadReply(tag, reply);
   if (state_ != State::kUnderWay) return state_;
   if (tag == HandshakeStep::kClusterSlots) AskForScripts(pipeline);
-  const Tag first_trip_end =
-      loads_marker_ ? HandshakeStep::kLoadMarkerScript : HandshakeStep::kCheckScriptsCached;
-  const Tag last_step = has_scripts_ ? first_trip_end : HandshakeStep::kLoadLastScript;
+  const Tag last_step =
+      has_scripts_ ? HandshakeStep::kCheckScriptsCached : HandshakeStep::kLoadLastScript;
   if (tag == last_step) {
     state_ = State::kDone;
-  } else if (tag == first_trip_end) {
+  } else if (tag == HandshakeStep::kCheckScriptsCached) {
     for (Tag load = HandshakeStep::kLoadFirstScript; load <= HandshakeStep::kLoadLastScript;
          ++load) {
       const Script& script = ScriptLoadedBy(load, result_.info);
@@ -211,7 +203,7 @@ void Handshake::ReadReply(Tag tag, ReplyView reply) {
     result_.denies_exists = reply.is_error();
   } else if (tag == HandshakeStep::kCheckScriptsCached) {
     has_scripts_ = reply.integer() == 1;
-  } else if (tag >= HandshakeStep::kLoadMarkerScript &&
+  } else if (tag >= HandshakeStep::kLoadFirstScript &&
              reply.text() != ScriptLoadedBy(tag, result_.info).sha1) {
     Fail({Vote::kError, "not a Redis server: it does not know its scripts by their SHA-1",
           NodeCause::kNotRedis});

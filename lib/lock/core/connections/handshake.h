@@ -109,11 +109,8 @@ class Handshake {
   enum class State { kUnderWay, kDone, kFailed };
 
   Handshake() = default;
-  // With `loads_marker`, the handshake leaves a *marker* script in the server's script cache.
-  // The `init` of version 1.5.0 shortens the quarantine of a server without it. So only a client
-  // that takes no locks may omit it (rule 14).
-  explicit Handshake(bool loads_marker, std::shared_ptr<const ClusterCheck> cluster_check = nullptr)
-      : loads_marker_(loads_marker), cluster_check_(std::move(cluster_check)) {}
+  explicit Handshake(std::shared_ptr<const ClusterCheck> cluster_check)
+      : cluster_check_(std::move(cluster_check)) {}
 
   // Appends the commands to `pipeline`, with tags that only this class knows. `is_seat` says that
   // the node is a hash slot of a cluster, whose server is also asked for its cluster-node-timeout.
@@ -131,7 +128,7 @@ class Handshake {
   const HandshakeResult& result() const { return result_; }
 
  private:
-  // Appends the commands that look for the scripts, and load the marker.
+  // Appends the command that looks for the scripts.
   void AskForScripts(Pipeline& pipeline) const;
   // Passes the reply to one of the functions below, which store their findings in `result_`.
   void ReadReply(Tag tag, ReplyView reply);
@@ -149,9 +146,6 @@ class Handshake {
   NodeProblem ProblemOfStep(Tag tag, std::string_view error) const;
   void Fail(NodeProblem problem);
 
-  // Whether to leave the *marker* script in the server's script cache, as a sign that a client that
-  // takes locks has connected.
-  bool loads_marker_ = true;
   std::shared_ptr<const ClusterCheck> cluster_check_;
   State state_ = State::kUnderWay;
   TimePoint started_at_;

@@ -138,7 +138,7 @@ void NodeConnection::Connect(Endpoint endpoint) {
     OnStillConnecting({Vote::kDown, "still connecting to the master " + endpoint_.name()});
   }
   should_retry_at_once_ = false;
-  handshake_ = Handshake(policy_.takes_locks, io_.locator->cluster_check());
+  handshake_ = Handshake(io_.locator->cluster_check());
   LinkBase::Owner& owner = *this;
   link_ = io_.make_link(owner, failed_addresses_);
   CheckInvariants();

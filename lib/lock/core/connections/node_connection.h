@@ -42,9 +42,6 @@ struct ConnectionPolicy {
   // Whether to stay connected if the server is a replica, and its host name has no other address. A
   // replica never votes.
   bool accepts_replica = false;
-  // False for a client that only reads. Other clients leave a marker in the server's script cache,
-  // which shows that the server may have had locks (rule 14).
-  bool takes_locks = true;
   milliseconds longest_backoff = kLongestReconnectPause;  // Between two attempts to connect.
 };
 

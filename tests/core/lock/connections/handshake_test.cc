@@ -40,8 +40,6 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
   // are checked to be last.
   std::vector<std::string> Commands() {
     std::vector<std::string> commands = ReadPieces({pipeline_.StartWrite()}, {.bytes = 1 << 20});
-    EXPECT_EQ(commands.back(), "['SCRIPT' 'LOAD' 'return 'holdfast'']");
-    commands.pop_back();
     EXPECT_EQ(commands.back(), "['EVALSHA' '" + std::string(kReceiptScript.sha1) + "' '0']");
     commands.pop_back();
     if (seat_) {
@@ -78,10 +76,7 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
     Receive(min_replicas_);
     if (!seat_) Receive(threads_ + slots_);
   }
-  State ReceiveHashes(std::string_view receipt = ":1\r\n") {
-    EXPECT_EQ(Receive(receipt), State::kUnderWay);
-    return Receive(Bulk(kMarkerScript.sha1));
-  }
+  State ReceiveReceipt(std::string_view reply = ":1\r\n") { return Receive(reply); }
 
   void OnReply(Tag tag, ReplyView reply) override { handshake_.OnReply(tag, reply, pipeline_); }
   void OnNoReply(Tag) override {}
@@ -94,22 +89,11 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
   Handshake handshake_;
 };
 
-TEST_F(HandshakeTest, AReaderLoadsNoMarker) {
-  handshake_ = Handshake(/*loads_marker=*/false);
-  Start();
-  Receive("*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n");
-  ReceiveInfo();
-  Receive("-NOSCRIPT No matching script\r\n");
-  for (const Script* script : kHandshakeScripts) Receive(Bulk(script->sha1));
-  EXPECT_EQ(handshake_.state(), State::kDone);
-  EXPECT_EQ(pipeline_.StartWrite().find(kMarkerScript.Text()), std::string_view::npos);
-}
-
 TEST_F(HandshakeTest, LoadsTheWrappedScriptsOnAServerThatEvicts) {
   Start();
   Receive(kTime);
   ReceiveInfo(std::string(kInfo) + "maxmemory_policy:volatile-lru\r\n");
-  ReceiveHashes("-NOSCRIPT No matching script\r\n");
+  ReceiveReceipt("-NOSCRIPT No matching script\r\n");
   for (const Script* script : kHandshakeScripts) {
     Receive(Bulk(script->wrapped != nullptr ? script->wrapped->sha1 : script->sha1));
   }
@@ -123,7 +107,7 @@ TEST_F(HandshakeTest, TakesOneRoundTripIfTheServerHasTheScripts) {
   EXPECT_EQ(pipeline_.deadline(), kNow + 5s);
   EXPECT_EQ(Receive(kTime), State::kUnderWay);
   ReceiveInfo();
-  EXPECT_EQ(ReceiveHashes(), State::kDone);
+  EXPECT_EQ(ReceiveReceipt(), State::kDone);
   EXPECT_EQ(pipeline_.unanswered(), 0U);
 }
 
@@ -135,7 +119,7 @@ TEST_F(HandshakeTest, LoadsTheScriptsUnlessTheReceiptRuns) {
     pipeline_.FinishWrite();
     Receive(kTime);
     ReceiveInfo();
-    ReceiveHashes(answer);
+    ReceiveReceipt(answer);
     EXPECT_EQ(pipeline_.deadline(), kNow + 5s);
     const auto commands = ReadPieces({pipeline_.StartWrite()}, {.bytes = 1 << 20});
     pipeline_.FinishWrite();
@@ -152,20 +136,20 @@ TEST_F(HandshakeTest, LoadsTheScriptsUnlessTheReceiptRuns) {
   }
 }
 
-TEST_F(HandshakeTest, LoadsNothingAfterAWrongHashOfTheMarker) {
+TEST_F(HandshakeTest, FailsIfTheServerReturnsAWrongHash) {
   Start();
   Receive(kTime);
   ReceiveInfo();
   Receive("-NOSCRIPT No matching script.\r\n");
   EXPECT_EQ(Receive(Bulk(kReceiptScript.sha1)), State::kFailed);
-  EXPECT_EQ(pipeline_.unanswered(), 0U);
+  EXPECT_EQ(handshake_.problem().cause, NodeCause::kNotRedis);
 }
 
 TEST_F(HandshakeTest, FailsIfALoadIsRefused) {
   Start();
   Receive(kTime);
   ReceiveInfo();
-  ReceiveHashes("-NOSCRIPT No matching script.\r\n");
+  ReceiveReceipt("-NOSCRIPT No matching script.\r\n");
   EXPECT_EQ(Receive("-NOPERM no permissions to run 'script|load'\r\n"), State::kFailed);
   EXPECT_EQ(handshake_.problem().vote, Vote::kDenied);
 }
@@ -180,7 +164,7 @@ TEST_F(HandshakeTest, NoticesThatScriptsMayNotRunExists) {
     Commands();
     Receive(kTime);
     ReceiveInfo();
-    EXPECT_EQ(ReceiveHashes(), State::kDone) << answer;
+    EXPECT_EQ(ReceiveReceipt(), State::kDone) << answer;
     EXPECT_EQ(handshake_.result().denies_exists, denies_exists) << answer;
     pipeline_.FinishWrite();
     handshake_ = {};
@@ -198,7 +182,7 @@ TEST_F(HandshakeTest, NoticesThatAllKeysOfAScriptMustBeInOneSlot) {
     Commands();
     Receive(kTime);
     ReceiveInfo();
-    EXPECT_EQ(ReceiveHashes(), State::kDone) << answer;
+    EXPECT_EQ(ReceiveReceipt(), State::kDone) << answer;
     EXPECT_EQ(handshake_.result().needs_one_slot, needs_one_slot) << answer;
     pipeline_.FinishWrite();
     handshake_ = {};
@@ -211,7 +195,7 @@ TEST_F(HandshakeTest, LogsInWithThePasswordAlone) {
   Receive("+OK\r\n");
   Receive(kTime);
   ReceiveInfo();
-  EXPECT_EQ(ReceiveHashes(), State::kDone);
+  EXPECT_EQ(ReceiveReceipt(), State::kDone);
 }
 
 TEST_F(HandshakeTest, LogsInAsAUserAndSelectsTheDatabase) {
@@ -220,7 +204,7 @@ TEST_F(HandshakeTest, LogsInAsAUserAndSelectsTheDatabase) {
   Receive("+OK\r\n+OK\r\n");
   Receive(kTime);
   ReceiveInfo();
-  EXPECT_EQ(ReceiveHashes(), State::kDone);
+  EXPECT_EQ(ReceiveReceipt(), State::kDone);
 }
 
 TEST_F(HandshakeTest, FirstErrorIsTheCause) {
@@ -285,15 +269,6 @@ TEST_F(HandshakeTest, ErrorsThatMayEndAreNoRefusal) {
   }
 }
 
-TEST_F(HandshakeTest, ForbiddenScriptsAreADenial) {
-  Start();
-  Receive(kTime);
-  ReceiveInfo();
-  EXPECT_EQ(Receive(":1\r\n-NOPERM this user has no permissions to run 'script|load'\r\n"),
-            State::kFailed);
-  EXPECT_EQ(handshake_.problem().vote, Vote::kDenied);
-}
-
 TEST_F(HandshakeTest, PasswordThatAServerEchoesIsNotShown) {
   Start(Login("u", "s3cret"));
   Receive("-ERR unknown command `AUTH`, with args beginning with: `u`, `s3cret`, \r\n");
@@ -314,7 +289,7 @@ TEST_F(HandshakeTest, ServerWithOtherScriptsIsNoRedis) {
   Start();
   Receive(kTime);
   ReceiveInfo();
-  ReceiveHashes("-NOSCRIPT No matching script.\r\n");
+  ReceiveReceipt("-NOSCRIPT No matching script.\r\n");
   EXPECT_EQ(Receive(Bulk(std::string(40, 'a'))), State::kFailed);
   EXPECT_EQ(handshake_.problem().vote, Vote::kError);
   EXPECT_THAT(handshake_.problem().reason, HasSubstr("SHA-1"));
@@ -324,7 +299,7 @@ TEST_F(HandshakeTest, OffsetIsAtMostTooLargeByTheWayThere) {
   Start();
   Receive(kTime);
   ReceiveInfo();
-  ReceiveHashes();
+  ReceiveReceipt();
   EXPECT_EQ(handshake_.result().clock_offset_ms, 1'700'000'000'123 + 1 - 1'000'000);
 }
 
@@ -352,7 +327,7 @@ TEST_F(HandshakeTest, TellsWhatTheServerIs) {
   Start();
   Receive(kTime);
   ReceiveInfo();
-  ReceiveHashes();
+  ReceiveReceipt();
   const ServerInfo& info = handshake_.result().info;
   EXPECT_EQ(info.run_id, kRunId);
   EXPECT_EQ(info.uptime_s, 77);
@@ -365,7 +340,7 @@ TEST_F(HandshakeTest, ServerThatWasToldToForgetSaysSo) {
   Start();
   Receive(kTime);
   ReceiveInfo(kInfo, "# Commandstats\r\ncmdstat_flushall:calls=1,usec=9\r\n");
-  ReceiveHashes();
+  ReceiveReceipt();
   EXPECT_TRUE(handshake_.result().info.flushed);
 }
 
@@ -385,7 +360,7 @@ TEST_F(HandshakeTest, ServerIsDurableOnlyIfItShowsIt) {
     Start();
     Receive(kTime);
     ReceiveInfo(info, kStats, fsync);
-    EXPECT_EQ(ReceiveHashes(), State::kDone) << fsync;
+    EXPECT_EQ(ReceiveReceipt(), State::kDone) << fsync;
     EXPECT_FALSE(handshake_.result().durable) << info << fsync;
   }
 }
@@ -412,7 +387,7 @@ TEST_F(HandshakeTest, Redis8WithThreadsIsNotDurable) {
     Start();
     Receive(kTime);
     ReceiveInfo(std::string(kInfo) + info);
-    EXPECT_EQ(ReceiveHashes(), State::kDone) << info;
+    EXPECT_EQ(ReceiveReceipt(), State::kDone) << info;
     EXPECT_EQ(handshake_.result().durable, durable) << info;
     EXPECT_EQ(handshake_.result().acknowledges_before_fsync, !durable) << info;
   }
@@ -432,7 +407,7 @@ TEST_F(HandshakeTest, OverlapIsTheLagAndTwoSeconds) {
     Start();
     Receive(kTime);
     ReceiveInfo();
-    EXPECT_EQ(ReceiveHashes(), State::kDone) << config;
+    EXPECT_EQ(ReceiveReceipt(), State::kDone) << config;
     EXPECT_EQ(handshake_.result().overlap, overlap) << config;
     EXPECT_EQ(handshake_.result().min_replicas.value_or(-1), config == kNoConfig ? -1 : 2);
   }
@@ -454,7 +429,7 @@ TEST_F(HandshakeTest, AsksAServerOfAClusterForItsNodeTimeout) {
   Receive(kTime);
   ReceiveInfo();
   Receive(NodeTimeout("5000"));
-  EXPECT_EQ(ReceiveHashes(), State::kDone);
+  EXPECT_EQ(ReceiveReceipt(), State::kDone);
   EXPECT_EQ(handshake_.result().cluster_node_timeout, 5s);
 }
 
@@ -468,7 +443,7 @@ TEST_F(HandshakeTest, NodeTimeoutThatIsNotToldIsNoFailure) {
     Receive(kTime);
     ReceiveInfo();
     Receive(answer);
-    EXPECT_EQ(ReceiveHashes(), State::kDone) << answer;
+    EXPECT_EQ(ReceiveReceipt(), State::kDone) << answer;
     EXPECT_EQ(handshake_.result().cluster_node_timeout, 0s) << answer;
   }
 }
@@ -488,7 +463,7 @@ class ClusterHandshakeTest : public HandshakeTest {
   State ReceiveSlotsOf(const std::string& id) {
     const auto known = std::make_shared<KnownCluster>();
     known->Inherit({{.address = {"a", 1}, .id = "aa"}});
-    handshake_ = Handshake(/*loads_marker=*/true, known);
+    handshake_ = Handshake(known);
     seat_ = true;
     Start();
     const std::string first_trip(pipeline_.StartWrite());
@@ -504,7 +479,7 @@ class ClusterHandshakeTest : public HandshakeTest {
 
 TEST_F(ClusterHandshakeTest, ScriptsFollowOnceTheClusterIsRecognized) {
   EXPECT_EQ(ReceiveSlotsOf("aa"), State::kUnderWay);
-  EXPECT_EQ(ReceiveHashes(), State::kDone);
+  EXPECT_EQ(ReceiveReceipt(), State::kDone);
   EXPECT_EQ(handshake_.result().replicas_of_only_master, 0);
 }
 

@@ -11,7 +11,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -116,7 +115,6 @@ struct SetOptions {
   // Whether to store the value only if the key already exists (XX).
   bool only_if_present = false;
 };
-static_assert(std::is_trivially_destructible_v<SetOptions>);
 
 // The options of `Cache::SetMany`.
 struct SetManyOptions {
@@ -124,7 +122,6 @@ struct SetManyOptions {
   // values never expire. A TTL of 0 or less removes the keys.
   std::optional<std::chrono::milliseconds> ttl = {};
 };
-static_assert(std::is_trivially_destructible_v<SetManyOptions>);
 
 // The options of `Cache::SetFields`.
 struct SetFieldsOptions {
@@ -132,7 +129,6 @@ struct SetFieldsOptions {
   // not set and `CacheOptions::ttl` is 0, the hash keeps its present expiry.
   std::optional<std::chrono::milliseconds> ttl = {};
 };
-static_assert(std::is_trivially_destructible_v<SetFieldsOptions>);
 
 // The options of `Cache::Increment`.
 struct IncrementOptions {
@@ -143,7 +139,6 @@ struct IncrementOptions {
   // The TTL must be more than 0, and the default is `CacheOptions::ttl`.
   std::optional<std::chrono::milliseconds> ttl = {};
 };
-static_assert(std::is_trivially_destructible_v<IncrementOptions>);
 
 // The options of `Cache::Scan`.
 struct ScanOptions {
@@ -155,7 +150,6 @@ struct ScanOptions {
   // The most keys that Scan may return. If more keys match, it fails with kResourceExhausted.
   std::size_t max_keys = 1'000'000;
 };
-static_assert(std::is_trivially_destructible_v<ScanOptions>);
 
 // The options of `Cache::Clear`.
 struct ClearOptions {
@@ -167,7 +161,6 @@ struct ClearOptions {
   // How many keys the server examines for each SCAN command (COUNT), from 1 to 100,000.
   int page = 1'000;
 };
-static_assert(std::is_trivially_destructible_v<ClearOptions>);
 
 // The options of `Cache::GetOrCompute`.
 struct ComputeOptions {
@@ -227,7 +220,6 @@ struct ComputeOptions {
   //   computation, if the call was cancelled, or if the computation's error is kCancelled.
   bool stale_on_error = false;
 };
-static_assert(std::is_trivially_destructible_v<ComputeOptions>);
 
 // An ordered list of cache keys, or of the field names of a hash. Functions that take Keys accept
 // strings in braces, such as `{"EUR", "GBP"}`, or a vector of strings.

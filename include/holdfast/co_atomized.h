@@ -41,18 +41,14 @@ template <class AnyClient, class Asio = Awaiting<AnyClient>>
 typename Asio::template Awaitable<absl::StatusOr<typename Asio::AnyLock>> AcquireForRun(
     AnyClient client, Names names, AcquireOptions options, Firing run) {
   const std::string job = names.list().front();
-  auto sync = Asio::SyncJob(client, job);
-  const absl::Status synced = co_await std::move(sync);
+  const absl::Status synced = co_await Asio::SyncJob(client, job);
   synced.IgnoreError();  // The acquire reports the same cause.
   const auto before = co_await Asio::CancellationState();
   if (before.cancelled() != Asio::kNotCancelled) co_return CancelledBeforeCall();
-  auto acquire = Asio::Acquire(client, std::move(names), options);
-  auto lock = co_await std::move(acquire);
+  auto lock = co_await Asio::Acquire(client, std::move(names), options);
   const auto after = co_await Asio::CancellationState();
   if (!lock.ok() && after.cancelled() == Asio::kNotCancelled) {
-    auto record = Asio::RecordIfRefused(client, job, run, lock.status());
-    const absl::Status refusal = co_await std::move(record);
-    co_return refusal;
+    co_return co_await Asio::RecordIfRefused(client, job, run, lock.status());
   }
   co_return lock;
 }
@@ -79,8 +75,7 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
                 "await it inside the function. For work that needs no lock, return it inside a "
                 "struct");
   Names names = detail::NamesOfCall(state->channel, args...);
-  auto acquire = detail::AcquireForCall(state->client, std::move(names), state->options);
-  auto lock = co_await std::move(acquire);
+  auto lock = co_await detail::AcquireForCall(state->client, std::move(names), state->options);
   if (!lock.ok()) co_return lock.status();
   const auto cancellation = co_await Asio::CancellationState();
   if (cancellation.cancelled() != Asio::kNotCancelled) {
@@ -91,12 +86,11 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
   std::optional<ResultOf<R>> result;
   std::exception_ptr error;
   try {
-    auto running = CallHeld(state->function, held, std::move(args)...);
     if constexpr (std::is_void_v<R>) {
-      co_await std::move(running);
+      co_await CallHeld(state->function, held, std::move(args)...);
       result.emplace(absl::OkStatus());
     } else {
-      R returned = co_await std::move(running);
+      R returned = co_await CallHeld(state->function, held, std::move(args)...);
       result.emplace(detail::ToResult(std::move(returned)));
     }
   } catch (...) {
@@ -110,10 +104,7 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
   }
   absl::Status released;
   const bool is_left_to_destructor = state->release_in_background && lock->valid_for().count() > 0;
-  if (!is_left_to_destructor) {
-    auto finish = Asio::Finish(state->client, *lock);
-    released = co_await std::move(finish);
-  }
+  if (!is_left_to_destructor) released = co_await Asio::Finish(state->client, *lock);
   co_await Asio::ThrowIfCancelled(throws);
   if (error != nullptr) std::rethrow_exception(error);
   co_return UnlessLost(LossOf(lock->name(), released), *std::move(result));

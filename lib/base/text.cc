@@ -97,8 +97,8 @@ Utf8Character FirstCharacter(std::string_view text) {
 
 bool IsInvisible(char32_t code) {
   if (code >= ' ' && code <= '~') return false;
-  return std::any_of(kInvisible.begin(), kInvisible.end(),
-                     [&](CodeRange range) { return code >= range.first && code <= range.last; });
+  return std::ranges::any_of(
+      kInvisible, [&](CodeRange range) { return code >= range.first && code <= range.last; });
 }
 
 std::string Visible(std::string_view text) { return EscapeBytes(text, "\\x", true); }

@@ -69,7 +69,7 @@ std::vector<std::string> AllSeatTags(const ClientOptions& locks) {
   if (core::CountListedVoters(locks) > 1) return core::SeatTags(/*seats=*/1, /*groups=*/1).front();
   std::vector<std::string> tags(std::begin(core::kWitnessTags), std::end(core::kWitnessTags));
   for (const std::vector<std::string>& group : core::SeatTags(locks.seats, locks.groups)) {
-    tags.insert(tags.end(), group.begin(), group.end());
+    tags.append_range(group);
   }
   return tags;
 }

@@ -35,7 +35,7 @@ constexpr std::size_t kMostPages = 10'000'000;
 std::string EscapedPattern(std::string_view bytes) {
   std::string pattern;
   for (const char byte : bytes) {
-    if (std::string_view("*?[]\\").find(byte) != std::string_view::npos) pattern += '\\';
+    if (std::string_view("*?[]\\").contains(byte)) pattern += '\\';
     pattern += byte;
   }
   return pattern;

@@ -1,6 +1,7 @@
 // The members of Cache that read, store and count values.
 #include <algorithm>
 #include <cstddef>
+#include <ranges>
 #include <utility>
 
 #include "base/status.h"
@@ -52,9 +53,7 @@ absl::StatusOr<Command> SetCommand(const CacheState& cache, std::string_view key
 }
 
 Keys KeysOf(const Entries& entries) {
-  std::vector<std::string> keys;
-  for (const auto& [key, value] : entries.list()) keys.push_back(key);
-  return keys;
+  return entries.list() | std::views::keys | std::ranges::to<std::vector>();
 }
 
 // Returns OK, or the first error with the number of all errors.

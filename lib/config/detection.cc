@@ -32,7 +32,7 @@ bool HasOnlyAddresses(const ConfigValue& file) {
   if (!file.is_json || !file.Has("nodes")) return false;
   const std::vector<ConfigValue>& nodes = file.Find("nodes")->children;
   const bool alone = file.children.size() == (file.Has("keyPrefix") ? 2 : 1) && !nodes.empty();
-  return alone && std::all_of(nodes.begin(), nodes.end(), [](const ConfigValue& node) {
+  return alone && std::ranges::all_of(nodes, [](const ConfigValue& node) {
            return node.Has("host") && node.children.size() == (node.Has("port") ? 2 : 1);
          });
 }
@@ -125,7 +125,7 @@ void CheckPrefixOfCache(const ConfigValue& file, ConfigReader& reader) {
 }  // namespace
 
 bool HasAny(const ConfigValue& file, std::initializer_list<std::string_view> keys) {
-  return std::any_of(keys.begin(), keys.end(), [&](std::string_view key) { return file.Has(key); });
+  return std::ranges::any_of(keys, [&](std::string_view key) { return file.Has(key); });
 }
 
 ConfigFormat GuessFormat(const ConfigValue& file) {

@@ -28,9 +28,7 @@ struct ExcludeFilter {
   std::vector<std::string> entries;
 };
 
-bool LooksLikeUrl(const std::string& entry) {
-  return absl::StrContains(entry, "://") || absl::StrContains(entry, '@');
-}
+bool LooksLikeUrl(const std::string& entry) { return entry.contains("://") || entry.contains('@'); }
 
 // An IPv6 address may be written with or without its brackets.
 std::string WithoutBrackets(const std::string& address) {

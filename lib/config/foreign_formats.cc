@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "config/sentinels.h"
 #include "config/servers.h"
@@ -443,7 +442,7 @@ void ReadDeepstream(const ConfigValue& file, ConfigReader& reader, Config& confi
   if (found == nullptr) return reader.Report(file, "deepstream's file has no cache");
   const ConfigValue cache = WithVariables(*found, reader);
   // `path` is the module of the plugin, which a file may give instead of its name.
-  const bool by_path = cache.Has("path") && absl::StrContains(cache.Find("path")->text, "redis");
+  const bool by_path = cache.Has("path") && cache.Find("path")->text.contains("redis");
   if (!cache.Has("name") && !by_path) reader.Report(cache, "has no name, which must be redis");
   if (!cache.Has("options")) return reader.Report(cache, "has no options");
   RedisOptions redis;

@@ -43,7 +43,7 @@ struct Setter {
     if (row.low == kWord && !core::CheckClientName(value.text).ok()) {
       return "must be printable ASCII without spaces";
     }
-    const bool plain = std::none_of(value.text.begin(), value.text.end(), absl::ascii_iscntrl);
+    const bool plain = std::ranges::none_of(value.text, absl::ascii_iscntrl);
     if (row.high != 0 && (std::ssize(value.text) > row.high || !plain)) {
       return absl::StrCat("must be a text of at most ", row.high,
                           " bytes without control characters");
@@ -159,7 +159,7 @@ std::optional<bool> FlagOf(const ConfigValue& value) {
 
 Table Join(std::initializer_list<Table> tables) {
   Table all;
-  for (const Table& table : tables) all.insert(all.end(), table.begin(), table.end());
+  for (const Table& table : tables) all.append_range(table);
   return all;
 }
 
@@ -234,8 +234,8 @@ void ConfigReader::Read(const ConfigValue* map, const std::string& what, const T
     }
   }
   for (const ConfigValue& entry : map->children) {
-    const auto row = std::find_if(table.begin(), table.end(),
-                                  [&](const Row& known) { return known.key == entry.key; });
+    const auto row =
+        std::ranges::find_if(table, [&](const Row& known) { return known.key == entry.key; });
     if (row == table.end()) {
       const std::string meant = NearestKey(entry.key, table);
       const std::string unknown = "unknown key " + ShownEntry(entry);

@@ -1,6 +1,7 @@
 #include "config/servers.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include "absl/strings/ascii.h"
@@ -28,7 +29,7 @@ void CheckUrlsAreWhole(const std::vector<ConfigValue>& items, ConfigReader& read
   if (items.front().line != items.back().line) return;  // There are no commas.
   const auto is_rest = [](const ConfigValue& item) { return !item.text.empty() && !IsUrl(item); };
   const auto add_text = [](std::string* list, const ConfigValue& item) { *list += item.text; };
-  auto end = std::find_if(items.begin(), items.end(), IsUrl);
+  auto end = std::ranges::find_if(items, IsUrl);
   while (end != items.end()) {
     const auto begin = end;
     end = std::find_if(begin + 1, items.end(), IsUrl);
@@ -89,7 +90,7 @@ bool NamesDatabase(std::string_view url) {
   if (path.size() > 1 && path.find_first_not_of("/0123456789") == path.npos) return true;
   const std::string_view parameters = rest.substr(query);
   const auto has = [parameters](const std::string& name) {
-    return parameters.starts_with("?" + name) || parameters.find("&" + name) != parameters.npos;
+    return parameters.starts_with("?" + name) || parameters.contains("&" + name);
   };
   return has("db=") || has("virtual_host=");
 }
@@ -237,9 +238,7 @@ std::vector<std::string> SplitUrls(std::string_view list) {
 }
 
 std::vector<std::string> UrlsOf(const std::vector<Endpoint>& endpoints) {
-  std::vector<std::string> urls;
-  for (const Endpoint& endpoint : endpoints) urls.push_back(FormatUrl(endpoint));
-  return urls;
+  return endpoints | std::views::transform(FormatUrl) | std::ranges::to<std::vector>();
 }
 
 void DropInheritedCertificates(ClientOptions& locks) {

@@ -84,7 +84,7 @@ std::string JsonAsYaml(std::string_view text) {
   char quote = '\0';  // What ends the text that the loop is in.
   while (!text.empty()) {
     const char c = text.front();
-    const bool may_begin = yaml.empty() || kBetweenWords.find(yaml.back()) != kBetweenWords.npos;
+    const bool may_begin = yaml.empty() || kBetweenWords.contains(yaml.back());
     std::size_t size = 1;
     if (quote == '"' && c == '\\') {
       size = std::min(text.size(), 2UL);
@@ -170,7 +170,7 @@ bool HasNoBreakSpaceAsBlank(std::string_view line) {
     const std::string_view after = line.substr(at + kNoBreakSpace.size());
     const auto is_open = [&](char quote) { return std::ranges::count(before, quote) % 2 == 1; };
     if (is_open('"') || is_open('\'')) continue;
-    if (before.empty() || kBetweenWords.find(before.back()) != kBetweenWords.npos) return true;
+    if (before.empty() || kBetweenWords.contains(before.back())) return true;
     if (after.empty() || after.starts_with('#')) return true;
   }
   return false;
@@ -336,8 +336,8 @@ std::string WhyNoText(std::string_view line, bool is_prose) {
 }  // namespace
 
 const ConfigValue* ConfigValue::Find(std::string_view wanted) const {
-  const auto entry = std::find_if(children.begin(), children.end(),
-                                  [&](const ConfigValue& child) { return child.key == wanted; });
+  const auto entry =
+      std::ranges::find_if(children, [&](const ConfigValue& child) { return child.key == wanted; });
   return kind != kMap || entry == children.end() ? nullptr : &*entry;
 }
 
@@ -392,7 +392,7 @@ absl::StatusOr<std::string> PlainText(std::string_view text, const std::string& 
 std::string ShownKey(std::string_view key) {
   // Without a scheme, what precedes an '@' may begin with the password.
   if (key.contains('@') && key.find("://") > key.find('@')) return "...";
-  const auto end = std::find_if_not(key.begin(), key.end(), [](char c) {
+  const auto end = std::ranges::find_if_not(key, [](char c) {
     return absl::ascii_isalnum(c) || c == '_' || c == '-' || c == '.' || c == '$';
   });
   const auto size = static_cast<std::size_t>(std::min<std::ptrdiff_t>(end - key.begin(), 40));

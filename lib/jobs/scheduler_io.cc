@@ -4,6 +4,7 @@
 
 #include <asio/post.hpp>
 #include <cstdint>
+#include <ranges>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -25,9 +26,7 @@ constexpr seconds kZoneCheckInterval{1};
 
 absl::StatusOr<std::vector<std::string>> JobNamesOf(const absl::StatusOr<JobList>& list) {
   if (!list.ok()) return list.status();
-  std::vector<std::string> names;
-  for (const JobRecord& job : list->jobs) names.push_back(job.name);
-  return names;
+  return list->jobs | std::views::transform(&JobRecord::name) | std::ranges::to<std::vector>();
 }
 
 }  // namespace

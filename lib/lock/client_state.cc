@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <functional>
 #include <iterator>
+#include <ranges>
 
 #include "base/status.h"
 #include "base/text.h"
@@ -69,7 +70,7 @@ class GroupAnswers : public std::enable_shared_from_this<GroupAnswers<Answer>> {
     if (missing_group_count_ > 0) return;
     Answers all;
     for (Answers& part : answers_by_group_) {
-      std::move(part.begin(), part.end(), std::back_inserter(all));
+      all.append_range(std::views::as_rvalue(part));
     }
     done_(std::move(all));
   }
@@ -289,7 +290,7 @@ void ClientState::CancelAll() {
 
 bool ClientState::IsInUse() const {
   const auto in_use = [](const auto& group) { return group->engine().is_in_use(); };
-  return pending_steps_ > 0 || std::any_of(groups_.begin(), groups_.end(), in_use);
+  return pending_steps_ > 0 || std::ranges::any_of(groups_, in_use);
 }
 
 void ClientState::Shutdown() {

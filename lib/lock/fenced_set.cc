@@ -1,5 +1,6 @@
 #include "holdfast/fenced_set.h"
 
+#include <ranges>
 #include <string_view>
 
 #include "scripts/scripts.h"
@@ -32,17 +33,11 @@ std::vector<std::string> FencedSetShaCommand(const FencedSet& write) {
 std::string FenceKey(const std::string& key) { return key + ":fence"; }
 
 std::vector<const char*> WordPointers(const std::vector<std::string>& words) {
-  std::vector<const char*> pointers;
-  pointers.reserve(words.size());
-  for (const std::string& word : words) pointers.push_back(word.data());
-  return pointers;
+  return words | std::views::transform(std::ranges::cdata) | std::ranges::to<std::vector>();
 }
 
 std::vector<std::size_t> WordSizes(const std::vector<std::string>& words) {
-  std::vector<std::size_t> sizes;
-  sizes.reserve(words.size());
-  for (const std::string& word : words) sizes.push_back(word.size());
-  return sizes;
+  return words | std::views::transform(std::ranges::size) | std::ranges::to<std::vector>();
 }
 
 }  // namespace holdfast

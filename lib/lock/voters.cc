@@ -1,6 +1,7 @@
 #include "lock/voters.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -135,9 +136,7 @@ absl::Status ReadNodeUrls(ClientOptions& options, DuplicateDetector& duplicates,
 }
 
 std::vector<std::string> NamesOf(const std::vector<Endpoint>& endpoints) {
-  std::vector<std::string> names;
-  for (const Endpoint& endpoint : endpoints) names.push_back(endpoint.name());
-  return names;
+  return endpoints | std::views::transform(&Endpoint::name) | std::ranges::to<std::vector>();
 }
 
 // Returns the text that identifies the set of voters. The nodes store it, and refuse clients that
@@ -221,8 +220,7 @@ core::AdmissionOptions AdmissionOfSeats(const ClientOptions& options, const Vote
 
 bool Voters::uses_tls() const {
   const auto any_has_tls = [](const std::vector<Endpoint>& servers) {
-    return std::any_of(servers.begin(), servers.end(),
-                       [](const Endpoint& node) { return node.tls; });
+    return std::ranges::any_of(servers, [](const Endpoint& node) { return node.tls; });
   };
   const auto has_tls = [](const wire::SentinelSetup& group) { return group.data.tls; };
   return any_has_tls(nodes) || std::ranges::any_of(clusters, any_has_tls) ||

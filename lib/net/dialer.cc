@@ -207,9 +207,8 @@ void Dialer::TakeShortcut(const Endpoint& endpoint) {
 void Dialer::OnAddresses(const std::string& error, const Resolver::Addresses& addresses) {
   if (!error.empty()) return Finish("cannot resolve its name: " + error);
   resolved_ = addresses;
-  std::stable_partition(resolved_.begin(), resolved_.end(),
-                        [this](const auto& each) { return IsPreferred(each); });
-  addresses_.assign(resolved_.begin(), resolved_.end());
+  std::ranges::stable_partition(resolved_, [this](const auto& each) { return IsPreferred(each); });
+  addresses_.assign_range(resolved_);
   TryAddress(0);
 }
 

@@ -206,7 +206,7 @@ absl::StatusOr<std::string> RunPasswordCommand(const std::string& command,
         absl::StrCat("the password command exited with ", *status,
                      ": run it by hand to see its error messages"));
   }
-  const bool cut_off = text->size() > kMaxPasswordBytes || text->find('\0') != std::string::npos;
+  const bool cut_off = text->size() > kMaxPasswordBytes || text->contains('\0');
   return cut_off ? text : absl::UnavailableError("the password command was killed");
 }
 

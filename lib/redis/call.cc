@@ -23,8 +23,7 @@ absl::Status CheckWords(const Command& command) {
 // A user without the right to MULTI may have the right to the other commands.
 bool ExecutedWithoutMulti(const wire::Replies& replies) {
   if (!replies.front().is_error()) return false;
-  return !std::all_of(replies.begin(), replies.end(),
-                      [](const Reply& reply) { return reply.is_error(); });
+  return !std::ranges::all_of(replies, [](const Reply& reply) { return reply.is_error(); });
 }
 
 }  // namespace

@@ -59,7 +59,7 @@ std::string Command::Describe() const {
   // If a user passes a whole line as the name, the text behind its first word may be secret.
   constexpr std::size_t kLongest = 40;
   std::string name = this->name().substr(0, kLongest);
-  const auto end = std::find_if_not(name.begin(), name.end(), IsInNames);
+  const auto end = std::ranges::find_if_not(name, IsInNames);
   name = std::string(name.begin(), end) + (end - name.begin() < std::ssize(word(0)) ? "..." : "");
   const std::size_t arguments = size_ - 1;
   if (arguments == 0) return name + " without arguments";
@@ -78,7 +78,7 @@ std::size_t Command::encoded_size() const {
 
 Script::Script(std::string text) : text_(std::move(text)) {
   const core::Sha1Digits digits = net::Sha1Hex(text_);
-  sha1_.assign(digits.begin(), digits.end());
+  sha1_.assign_range(digits);
 }
 
 }  // namespace holdfast

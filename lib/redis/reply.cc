@@ -118,7 +118,7 @@ absl::Status Mismatch(const Reply& reply, const std::string& expected) {
 
 bool IsDecimal(std::string_view text) {
   if (text.starts_with('-')) text.remove_prefix(1);
-  return !text.empty() && std::all_of(text.begin(), text.end(), absl::ascii_isdigit);
+  return !text.empty() && std::ranges::all_of(text, absl::ascii_isdigit);
 }
 
 template <class Wide>

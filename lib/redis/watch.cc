@@ -1,6 +1,7 @@
 // Transactions on watched keys.
 #include <asio/post.hpp>
 #include <memory>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -115,8 +116,7 @@ class Watching final : public std::enable_shared_from_this<Watching> {
   }
 
   void Locate() {
-    std::vector<std::string> keys;
-    for (const std::string_view key : keys_.words()) keys.emplace_back(key);
+    auto keys = keys_.words() | std::ranges::to<std::vector<std::string>>();
     auto located = [self = shared_from_this()](absl::StatusOr<Endpoint> endpoint) {
       if (!endpoint.ok()) return self->done_(endpoint.status());
       self->Connect(*std::move(endpoint));

@@ -111,8 +111,7 @@ asio::awaitable<absl::Status> CoWork(std::stop_token stop) {
 // A CoScheduler tells a job to stop by cancelling it.
 asio::awaitable<absl::Status> CoWorkUntilCancelled(const JobRun& run) {
   try {
-    auto work = CoWork(run.stop());
-    co_return co_await std::move(work);
+    co_return co_await CoWork(run.stop());
   } catch (const std::system_error&) {
     Say("told to stop");
   }

@@ -45,11 +45,11 @@ asio::awaitable<absl::Status> AwaitStatus(Function& function, const Argument& ar
         "the lock would be released before the returned work has ended: await it inside "
         "the function");
     std::stop_token stop = argument.stop();
-    Returned running = detail::CallWithWhatItTakes(function, argument, std::move(stop));
     if constexpr (std::is_void_v<Value>) {
-      co_await std::move(running);
+      co_await detail::CallWithWhatItTakes(function, argument, std::move(stop));
     } else {
-      co_return detail::StatusOfReturned(co_await std::move(running));
+      co_return detail::StatusOfReturned(
+          co_await detail::CallWithWhatItTakes(function, argument, std::move(stop)));
     }
   }
   co_return absl::OkStatus();

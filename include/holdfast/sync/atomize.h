@@ -83,7 +83,6 @@ struct AtomizeLimits {
   //   the lock ends early.
   std::chrono::milliseconds keep_for{0};
 };
-static_assert(std::is_trivially_destructible_v<AtomizeLimits>);
 
 // The lock's name and options for Atomize and CoAtomize, in one struct. The name is `channel`. The
 // other members are the same as in AtomizeLimits.

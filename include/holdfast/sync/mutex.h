@@ -14,7 +14,6 @@
 #include <stdexcept>
 #include <stop_token>
 #include <string>
-#include <type_traits>
 
 #include "holdfast/detail/abseil.h"
 #include "holdfast/detail/checked_mutex.h"
@@ -75,7 +74,6 @@ struct MutexOptions {
   // `AtomizeOptions::release_in_background`).
   bool release_in_background = false;
 };
-static_assert(std::is_trivially_destructible_v<MutexOptions>);
 
 // A distributed lock that works with std::scoped_lock, std::unique_lock and std::lock_guard. It
 // meets the C++ requirements Lockable and TimedLockable, and locks one name or several

@@ -16,7 +16,6 @@
 #include <optional>
 #include <stop_token>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 
 #include "holdfast/detail/always_false.h"
@@ -78,7 +77,6 @@ struct RunOnceOptions {
   // if `wait` is 0.
   Unknown unknown = Unknown::kSkip;
 };
-static_assert(std::is_trivially_destructible_v<RunOnceOptions>);
 
 namespace detail {
 

@@ -334,7 +334,7 @@ uint64_t holdfast_fence(holdfast_client* client, holdfast_lock lock, const char*
   return c::ReadLock<uint64_t>(client, lock, [&](const holdfast::Lock& held) -> uint64_t {
     if (name == nullptr) return held.fence();
     const std::string_view wanted(name, length);
-    return std::binary_search(held.names().begin(), held.names().end(), wanted) ? held.fence() : 0;
+    return std::ranges::binary_search(held.names(), wanted) ? held.fence() : 0;
   });
 }
 

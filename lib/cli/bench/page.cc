@@ -95,7 +95,7 @@ std::string RateChart(const BenchRun& run) {
   std::vector<std::uint64_t> locks = run.result.by_second;
   locks.resize(static_cast<std::size_t>(run.result.took / std::chrono::seconds(1)));
   if (locks.size() < 2 || run.plan.in_bursts) return "";
-  const std::uint64_t most = *std::max_element(locks.begin(), locks.end());
+  const std::uint64_t most = *std::ranges::max_element(locks);
   const std::uint64_t step = TickStep(most), top = (most / step + 1) * step;
   const auto x_at = [&](std::chrono::duration<double> time) {
     const double share = time.count() / static_cast<double>(locks.size());

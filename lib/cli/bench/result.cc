@@ -96,7 +96,7 @@ std::optional<nanoseconds> BenchRun::ServerCpuPerCycle() const {
 }
 
 bool BenchResult::is_sound() const {
-  return std::all_of(runs.begin(), runs.end(), [](const BenchRun& run) {
+  return std::ranges::all_of(runs, [](const BenchRun& run) {
     return run.result.overlaps == 0 && run.result.stale_fences == 0;
   });
 }

@@ -121,7 +121,7 @@ void AddNodeWarnings(const BenchResult& result, std::vector<std::string>& warnin
   std::map<std::string, std::string> nodes;
   for (const BenchRun& run : result.runs) {
     if (result.quorum == 1 && !run.result.outages.empty()) continue;
-    nodes.insert(run.unavailable_nodes.begin(), run.unavailable_nodes.end());
+    nodes.insert_range(run.unavailable_nodes);
   }
   for (const auto& [node, reason] : nodes) {
     warnings.push_back(Printable(

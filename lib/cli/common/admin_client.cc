@@ -51,7 +51,7 @@ void DeclareNewInstallation(const CommonOptions& options, const ClientOptions& m
   const auto client = OpenBlockingClient(options, made);
   const auto nodes = client.ok() ? client->Nodes() : client.status();
   const auto votes = [](const NodeStatus& node) { return node.ready; };
-  if (nodes.ok() && std::all_of(nodes->begin(), nodes->end(), votes)) return;
+  if (nodes.ok() && std::ranges::all_of(*nodes, votes)) return;
   PrintStderr(
       "warning: --new-installation applies only at this start, and a server grants no locks yet; "
       "holdfast doctor shows why");
@@ -60,7 +60,7 @@ void DeclareNewInstallation(const CommonOptions& options, const ClientOptions& m
 std::vector<std::string> OtherKeyPrefixes(const BlockingClient& client) {
   std::set<std::string> all;
   for (const NodeStatus& node : client.Nodes().value_or(std::vector<NodeStatus>())) {
-    all.insert(node.other_key_prefixes.begin(), node.other_key_prefixes.end());
+    all.insert_range(node.other_key_prefixes);
   }
   return {all.begin(), all.end()};
 }

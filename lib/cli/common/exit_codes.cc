@@ -116,8 +116,8 @@ int ExitCodeOf(std::span<const NodeStatus> nodes, std::size_t needed) {
 }
 
 std::string ExitKind(int code) {
-  const auto* found = std::find_if(kMeanings.begin(), kMeanings.end(),
-                                   [code](const Meaning& meaning) { return meaning.code == code; });
+  const auto* found = std::ranges::find_if(
+      kMeanings, [code](const Meaning& meaning) { return meaning.code == code; });
   if (found != kMeanings.end()) return found->kind;
   return code > kExitSignal ? "signal" : "other";
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -358,10 +359,8 @@ void ShowFirst(CLI::App& command, std::initializer_list<const char*> flags) {
 }
 
 std::vector<std::string> HelpTopics() {
-  std::vector<std::string> names;
-  names.reserve(kHelpTopics.size());
-  for (const HelpTopic& topic : kHelpTopics) names.emplace_back(topic.name);
-  return names;
+  return kHelpTopics | std::views::transform(&HelpTopic::name) |
+         std::ranges::to<std::vector<std::string>>();
 }
 
 std::string TopicHelp(const CLI::App& program, const std::string& topic) {

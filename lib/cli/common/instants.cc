@@ -1,6 +1,7 @@
 #include "cli/common/instants.h"
 
 #include <map>
+#include <ranges>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -91,9 +92,7 @@ absl::StatusOr<absl::Time> ReadClockText(const std::string& text,
                            "; give its offset, as in 2027-03-28T03:30:00+02:00"));
   }
   if (times.size() == 1) return times.begin()->first;
-  std::vector<std::string> readings;
-  readings.reserve(times.size());
-  for (const auto& [time, exact] : times) readings.push_back(exact);
+  const auto readings = times | std::views::values | std::ranges::to<std::vector>();
   return InstantError(text, "is ambiguous; write " + absl::StrJoin(readings, " or "));
 }
 

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/time.h"
 #include "cli/common/app.h"
@@ -23,10 +22,9 @@ using State = LockVerdict::State;
 using Claim = LockVerdict::Claim;
 
 int VotingNodesIn(const Inspection& inspection) {
-  return static_cast<int>(
-      std::count_if(inspection.nodes.begin(), inspection.nodes.end(), [](const NodeView& view) {
-        return view.state != NodeView::State::kUnreachable && view.admission.empty();
-      }));
+  return static_cast<int>(std::ranges::count_if(inspection.nodes, [](const NodeView& view) {
+    return view.state != NodeView::State::kUnreachable && view.admission.empty();
+  }));
 }
 
 std::string OfNodes(int count, const LockVerdict& lock) {
@@ -34,8 +32,8 @@ std::string OfNodes(int count, const LockVerdict& lock) {
 }
 
 const Claim& LargestClaim(const LockVerdict& lock) {
-  return *std::max_element(lock.claims.begin(), lock.claims.end(),
-                           [](const Claim& a, const Claim& b) { return a.nodes < b.nodes; });
+  return *std::ranges::max_element(
+      lock.claims, [](const Claim& a, const Claim& b) { return a.nodes < b.nodes; });
 }
 
 // Returns "2 of 5 nodes have a key of alice, 1 of bob".
@@ -128,7 +126,7 @@ std::string HolderText(const std::string& owner) {
 
 std::string NameForShell(const std::string& name) {
   const auto is_plain = [](char c) {
-    return absl::ascii_isalnum(c) || absl::StrContains("-_.:/", c);
+    return absl::ascii_isalnum(c) || std::string_view("-_.:/").contains(c);
   };
   return !name.starts_with('-') && std::ranges::all_of(name, is_plain) ? name : "NAME";
 }
@@ -183,8 +181,8 @@ const char* StateName(LockVerdict::State state) {
 int ExitCodeOf(const Inspection& inspection) {
   const LockVerdict& lock = inspection.verdict;
   if (lock.nodes - lock.silent_nodes >= inspection.quorum) return kExitOk;
-  const auto denied = std::count_if(inspection.nodes.begin(), inspection.nodes.end(),
-                                    [](const NodeView& view) { return view.denied; });
+  const auto denied =
+      std::ranges::count_if(inspection.nodes, [](const NodeView& view) { return view.denied; });
   const auto others = static_cast<int>(inspection.nodes.size()) - static_cast<int>(denied);
   return others < inspection.quorum ? kExitDenied : kExitNoQuorum;
 }

@@ -14,7 +14,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "asio/bind_cancellation_slot.hpp"
@@ -88,8 +87,9 @@ std::string WaitingText(const Failure& refusal, const char* way_out) {
 // write.
 bool IsRefused(const absl::Status& attempt) {
   const auto failure = GetFailure(attempt);
-  return failure && std::none_of(failure->votes.begin(), failure->votes.end(),
-                                 [](const NodeVote& vote) { return vote.vote == Vote::kHeld; });
+  return failure && std::ranges::none_of(failure->votes, [](const NodeVote& vote) {
+           return vote.vote == Vote::kHeld;
+         });
 }
 
 // Returns false if the call may have left a kept lock, which a further call's result would hide.
@@ -116,7 +116,7 @@ std::string WaitingText(const Inspection& inspection, const absl::Status& attemp
 // Whether a `holdfast run` of this name has started the program.
 bool RunsUnder(const std::string& name) {
   const char* const outer = std::getenv("HOLDFAST_NAME");
-  return outer != nullptr && absl::StrContains(absl::StrCat("\n", outer, "\n"), "\n" + name + "\n");
+  return outer != nullptr && absl::StrCat("\n", outer, "\n").contains("\n" + name + "\n");
 }
 
 // Explains a wait for which the holders alone seem to be no reason.

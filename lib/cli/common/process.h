@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "cli/common/exit_codes.h"
@@ -42,7 +41,7 @@ inline absl::Status NeedProcAndDev(const std::string& command) {
 // Returns whether TZ names a zone that this host lacks. The libraries then use UTC in silence.
 inline bool LacksLocalZone() {
   const char* const name = std::getenv("TZ");
-  return name != nullptr && *name != '\0' && !absl::StrContains(name, "UTC") &&
+  return name != nullptr && *name != '\0' && !std::string_view(name).contains("UTC") &&
          absl::LocalTimeZone() == absl::UTCTimeZone();
 }
 

@@ -18,7 +18,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -206,8 +205,7 @@ std::string RemedyLines(const core::Remedies& remedies) {
 
 std::string WithRemedyLines(const std::string& line, const core::Remedies& remedies) {
   core::Remedies in_line = remedies;
-  std::erase_if(in_line,
-                [&](const std::string& remedy) { return !absl::StrContains(line, remedy); });
+  std::erase_if(in_line, [&](const std::string& remedy) { return !line.contains(remedy); });
   return Printable(core::WithoutRemedies(line, in_line)) + RemedyLines(in_line);
 }
 
@@ -276,8 +274,8 @@ NodeVote VoteOf(const NodeStatus& node) {
 }
 
 std::string NodeTable(Rows rows, const std::string& notes) {
-  const bool seats = std::any_of(rows.begin(), rows.end(),
-                                 [](const auto& row) { return row[0].starts_with('{'); });
+  const bool seats =
+      std::ranges::any_of(rows, [](const auto& row) { return row[0].starts_with('{'); });
   for (std::vector<std::string>& row : rows) {
     if (!seats) row.erase(row.begin() + 1);
     if (seats && row[1].empty()) row[1] = "-";

@@ -59,8 +59,7 @@ std::size_t EndOfUrl(std::string_view text, std::size_t start, std::size_t limit
 bool IsRedisScheme(std::string_view text, std::size_t end) {
   const std::size_t start = StartOfScheme(text, end);
   const std::string scheme = absl::AsciiStrToLower(core::ToAbsl(text.substr(start, end - start)));
-  return absl::StrContains(scheme, "redis") || absl::StrContains(scheme, "valkey") ||
-         scheme.ends_with("unix");
+  return scheme.contains("redis") || scheme.contains("valkey") || scheme.ends_with("unix");
 }
 
 // Returns where the value of the next parameter `password` begins.
@@ -79,7 +78,7 @@ bool RecordUrls(const std::string& word) {
     const std::size_t start = StartOfScheme(word, at), end = EndOfUrl(word, at, word.size());
     const std::string masked = MaskUrl(word.substr(start, end - start));
     // Without the scheme, because the parser takes the letter of an option from -wredis://….
-    if (absl::StrContains(masked, "***")) {
+    if (masked.contains("***")) {
       RecordSpellings(word.substr(at, end - at), masked.substr(masked.find(kBehindScheme)),
                       IsRedisScheme(word, at) ? Secrecy::kData : Secrecy::kMistake);
     }
@@ -109,7 +108,7 @@ bool RecordWord(std::string word) {
 // The shell splits an unquoted password at its blanks. Usage errors quote the stray words.
 void RecordRestOfPassword(const std::vector<std::string>& words, std::size_t first) {
   for (std::size_t last = first; last < words.size(); ++last) {
-    if (!absl::StrContains(words[last], '@')) continue;
+    if (!words[last].contains('@')) continue;
     for (std::size_t i = first; i <= last; ++i) {
       RecordSpellings("'" + words[i] + "'", "'***'", Secrecy::kMistake);
     }
@@ -121,8 +120,8 @@ void RecordRestOfPassword(const std::vector<std::string>& words, std::size_t fir
 // values with "...", and the name of a configuration file ends at a '#'.
 std::size_t LengthOfSecret(std::string_view text, std::string_view secret) {
   if (text.starts_with(secret)) return secret.size();
-  const auto differ = std::mismatch(text.begin(), text.end(), secret.begin(), secret.end());
-  const auto same = static_cast<std::size_t>(differ.first - text.begin());
+  const auto differ = std::ranges::mismatch(text, secret);
+  const auto same = static_cast<std::size_t>(differ.in1 - text.begin());
   if (same <= kBehindScheme.size()) return 0;
   if (secret[same] == '#') return same;
   const std::size_t dots = text.substr(0, same + 3).find("...", same - 2);
@@ -176,8 +175,8 @@ void RecordSecrets(const std::vector<std::string>& arguments) {
     RecordWord(std::string(variable.substr(variable.find('=') + 1)));
   }
   // One secret may be the beginning of another.
-  std::sort(KnownSecrets().begin(), KnownSecrets().end(),
-            [](const Secret& a, const Secret& b) { return a.text.size() > b.text.size(); });
+  std::ranges::sort(KnownSecrets(),
+                    [](const Secret& a, const Secret& b) { return a.text.size() > b.text.size(); });
 }
 
 std::string HideSecrets(std::string text, Secrecy secrecy) {

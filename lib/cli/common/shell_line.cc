@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 
 namespace holdfast::cli {
@@ -29,10 +28,9 @@ bool AssignsVariable(absl::string_view word) {
 // Whether OutlineOf() may take a part of a value or of a here-document for a command. It does not
 // know that quotes can nest.
 bool MayHideText(const std::string& line) {
-  if (absl::StrContains(line, "<<") || absl::StrContains(line, "$'")) return true;
-  const bool substitutes = absl::StrContains(line, "$(") || absl::StrContains(line, "${") ||
-                           absl::StrContains(line, '`');
-  return substitutes && absl::StrContains(line, '"');
+  if (line.contains("<<") || line.contains("$'")) return true;
+  const bool substitutes = line.contains("$(") || line.contains("${") || line.contains('`');
+  return substitutes && line.contains('"');
 }
 
 // Whether the word is such as $HOME/report, ${HOME}/report or "$HOME"/report.
@@ -50,7 +48,8 @@ bool IsPathAfterVariable(std::string word) {
 bool Shell::IsKnown() const {
   const std::string name = path.substr(path.rfind('/') + 1);
   // bash takes functions and settings from variables.
-  return absl::StrContains(" sh dash ash bash ", " " + name + " ") && !has_variable("BASH_ENV");
+  return std::string_view(" sh dash ash bash ").contains(" " + name + " ") &&
+         !has_variable("BASH_ENV");
 }
 
 bool Shell::HasFunction(const std::string& name) const {
@@ -68,11 +67,11 @@ std::string OutlineOf(const std::string& line) {
       ++at;
     } else if (quote != 0) {
       if (c == quote) quote = 0;
-    } else if (absl::StrContains("'\"`", c)) {
+    } else if (std::string_view("'\"`").contains(c)) {
       quote = c;
     } else if (c == '#' && absl::ascii_isblank(before)) {
       return line.find('\n', at) == line.npos ? outline : "";
-    } else if (absl::StrContains("({})", c)) {
+    } else if (std::string_view("({})").contains(c)) {
       depth += c == '(' || c == '{' ? 1 : -1;
     }
     const bool redirects = c == '&' && (before == '>' || before == '<' || line[at + 1] == '>');
@@ -108,20 +107,18 @@ ProgramWord FirstProgramIn(const std::string& line) {
 
 bool IsPlainProgram(const std::string& word) {
   const auto is_plain = [](char c) {
-    return absl::ascii_isalnum(c) || absl::StrContains("_./+-~", c);
+    return absl::ascii_isalnum(c) || std::string_view("_./+-~").contains(c);
   };
   return !word.empty() && !word.starts_with('-') && std::ranges::all_of(word, is_plain);
 }
 
-bool IsWordOfShells(const std::string& word) {
-  return absl::StrContains(kWordsOfShells, " " + word + " ");
-}
+bool IsWordOfShells(const std::string& word) { return kWordsOfShells.contains(" " + word + " "); }
 
 bool CanAddExec(const ProgramWord& program, const Shell& shell) {
   if (!shell.IsKnown() || !program.ends_line || program.has_exec) return false;
   if (IsPathAfterVariable(program.text)) return true;
   if (!IsPlainProgram(program.text)) return false;
-  const bool is_path = absl::StrContains(program.text, '/');
+  const bool is_path = program.text.contains('/');
   const bool may_need_shell =
       program.may_be_function || IsWordOfShells(program.text) || shell.HasFunction(program.text);
   return is_path || !may_need_shell;

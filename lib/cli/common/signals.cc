@@ -63,9 +63,7 @@ void Signals::Restore(const std::vector<int>& signals) {
   }
 }
 
-bool Signals::IsCaught(int signal) const {
-  return std::find(caught_.begin(), caught_.end(), signal) != caught_.end();
-}
+bool Signals::IsCaught(int signal) const { return std::ranges::contains(caught_, signal); }
 
 // `stopped_` ends a handler that is already queued, and so cannot be cancelled.
 void Signals::Stop() {

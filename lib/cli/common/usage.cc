@@ -6,7 +6,6 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/remedies.h"
@@ -104,7 +103,7 @@ std::string OptionText(const std::string& word) {
   }
   const std::string name = word.substr(0, word.find('='));
   for (const char* const part : {"pass", "pw", "auth", "secret"}) {
-    if (name != word && absl::StrContains(absl::AsciiStrToLower(name), part)) return name + "=***";
+    if (name != word && absl::AsciiStrToLower(name).contains(part)) return name + "=***";
   }
   return word;
 }
@@ -161,7 +160,7 @@ Arguments CommandFirst(Arguments arguments) {
 }
 
 Arguments TakeBehindMark(Arguments& arguments) {
-  const auto mark = std::find(arguments.begin(), arguments.end(), "--");
+  const auto mark = std::ranges::find(arguments, "--");
   if (mark == arguments.end()) return {};
   Arguments words(mark + 1, arguments.end());
   arguments.erase(mark, arguments.end());
@@ -178,23 +177,22 @@ void ReadNames(CLI::App& parser) {
 }
 
 bool AsksForJson(const Arguments& arguments) {
-  const auto mark = std::find(arguments.begin(), arguments.end(), "--");
+  const auto mark = std::ranges::find(arguments, "--");
   return std::find(arguments.begin(), mark, "--json") != mark;
 }
 
 Arguments UnexpectedIn(const CLI::App& app) {
   Arguments words = app.remaining(true);
-  std::transform(words.begin(), words.end(), words.begin(), Bare);
+  std::ranges::transform(words, words.begin(), Bare);
   return words;
 }
 
 std::string WithSuggestion(const std::string& text, const std::string& typed,
                            const Arguments& words) {
   if (words.empty()) return text;
-  const auto closest =
-      std::min_element(words.begin(), words.end(), [&](const auto& one, const auto& other) {
-        return core::EditDistance(typed, one) < core::EditDistance(typed, other);
-      });
+  const auto closest = std::ranges::min_element(words, [&](const auto& one, const auto& other) {
+    return core::EditDistance(typed, one) < core::EditDistance(typed, other);
+  });
   const bool close = core::EditDistance(typed, *closest) <= (closest->size() > 4 ? 2 : 1);
   return close ? absl::StrCat(text, " (did you mean ", *closest, "?)") : text;
 }

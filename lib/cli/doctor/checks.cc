@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -143,7 +142,7 @@ AddressFinding CheckReplicas(const ClientOptions& options, const SentinelGroup& 
   const int needed = std::max(static_cast<int>(replicas.size() + 1) / 2, 1);
   std::vector<std::string> unfit, unchecked;
   for (ReplicaFields& replica : replicas) {
-    const auto fit = absl::StrContains(replica["flags"], "s_down")
+    const auto fit = replica["flags"].contains("s_down")
                          ? absl::UnavailableError("it is down")
                          : IsFitForMaster(OptionsForReplica(options, group, replica), needed);
     if (!fit.ok()) {

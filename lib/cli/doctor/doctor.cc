@@ -77,7 +77,7 @@ struct Finding {
 
 std::size_t CountVoting(const std::vector<NodeStatus>& nodes) {
   return static_cast<std::size_t>(
-      std::count_if(nodes.begin(), nodes.end(), [](const NodeStatus& node) { return node.ready; }));
+      std::ranges::count_if(nodes, [](const NodeStatus& node) { return node.ready; }));
 }
 
 // Returns whether the node was sent the test lock.

@@ -45,7 +45,7 @@ std::string LeftoverText(const Leftover& leftover) {
 std::string LeftoversText(std::vector<Leftover> leftovers) {
   constexpr std::size_t kMostDescribed = 5;
   const auto forbids_restart = [](const Leftover& leftover) { return leftover.forbids_restart; };
-  std::stable_partition(leftovers.begin(), leftovers.end(), forbids_restart);
+  std::ranges::stable_partition(leftovers, forbids_restart);
   const std::size_t more = leftovers.size() - std::min(leftovers.size(), kMostDescribed);
   leftovers.resize(leftovers.size() - more);
   std::string text;

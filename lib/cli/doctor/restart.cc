@@ -38,8 +38,8 @@ const char* RestartStateName(RestartState state) {
 
 std::string OwnerAtRisk(const LockVerdict& lock) {
   if (lock.state != LockVerdict::State::kHeld) return NoteOf(lock);
-  const auto lease = std::find_if(lock.leases.begin(), lock.leases.end(),
-                                  [](const auto& each) { return each.without_spare; });
+  const auto lease =
+      std::ranges::find_if(lock.leases, [](const auto& each) { return each.without_spare; });
   return "held by " + HolderText(lease == lock.leases.end() ? lock.holder : lease->owner) +
          KeptClause(lock);
 }

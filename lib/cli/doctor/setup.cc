@@ -52,9 +52,8 @@ absl::StatusOr<std::vector<Outcome>> Install(CommandContext& context) {
 }
 
 std::size_t CountTaken(const std::vector<Outcome>& outcomes) {
-  return static_cast<std::size_t>(
-      std::count_if(outcomes.begin(), outcomes.end(),
-                    [](const Outcome& outcome) { return outcome.standing.configured; }));
+  return static_cast<std::size_t>(std::ranges::count_if(
+      outcomes, [](const Outcome& outcome) { return outcome.standing.configured; }));
 }
 
 std::string OutcomesSummary(const std::vector<Outcome>& outcomes) {

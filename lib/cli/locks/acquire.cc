@@ -57,7 +57,7 @@ absl::Status CheckHasNoCommand(const AcquireCommand& command) {
   auto end_of_names = words.end() - std::ssize(command.behind_mark);
   auto program = end_of_names;
   if (!has_name_before_mark) {
-    end_of_names = std::find(words.begin(), words.end(), "--");
+    end_of_names = std::ranges::find(words, "--");
     if (end_of_names == words.begin() || end_of_names == words.end()) return absl::OkStatus();
     program = end_of_names + 1;
   }

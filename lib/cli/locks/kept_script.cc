@@ -14,7 +14,7 @@ bool KeptScript::IsReachable() const { return pidfd_ && PidfdSignal(pidfd_.get()
 
 void KeptScript::SpareCurrentDescendants() {
   const std::vector<Identity> current = NewDescendants();
-  spared_.insert(current.begin(), current.end());
+  spared_.insert_range(current);
 }
 
 void KeptScript::Terminate() const {

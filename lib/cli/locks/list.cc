@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iterator>
 #include <memory>
+#include <ranges>
 #include <string>
 #include <vector>
 
@@ -31,15 +32,15 @@ class ListPrinter {
   explicit ListPrinter(const ListCommand& command) : command_(command) {}
 
   bool Add(std::vector<LockVerdict> locks) {
-    std::move(locks.begin(), locks.end(), std::back_inserter(waiting_));
+    waiting_.append_range(std::views::as_rvalue(locks));
     return waiting_.size() <= 1'000 || PrintWaiting();
   }
 
   bool Finish() {
     if (waiting_.empty()) return true;
     if (!any_) {
-      std::sort(waiting_.begin(), waiting_.end(),
-                [](const LockVerdict& a, const LockVerdict& b) { return a.name < b.name; });
+      std::ranges::sort(waiting_,
+                        [](const LockVerdict& a, const LockVerdict& b) { return a.name < b.name; });
     }
     return PrintWaiting();
   }

@@ -191,7 +191,7 @@ void RankedLocks::Add(const std::vector<LockVerdict>& locks) {
   for (const LockVerdict& lock : locks) {
     ++(lock.state == LockVerdict::State::kHeld ? held_ : others_);
   }
-  locks_.insert(locks_.end(), locks.begin(), locks.end());
+  locks_.append_range(locks);
   if (locks_.size() > 4 * kMostRanked) Sort();
 }
 
@@ -200,8 +200,8 @@ void RankedLocks::Sort() {
     return std::tuple(by_waiting_ ? -lock.queue_length : 0, !lock.since.has_value(), lock.since,
                       std::string_view(lock.name));
   };
-  std::sort(locks_.begin(), locks_.end(),
-            [&](const LockVerdict& a, const LockVerdict& b) { return key(a) < key(b); });
+  std::ranges::sort(locks_,
+                    [&](const LockVerdict& a, const LockVerdict& b) { return key(a) < key(b); });
   if (locks_.size() > kMostRanked) locks_.erase(locks_.begin() + kMostRanked, locks_.end());
 }
 

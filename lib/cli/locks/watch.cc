@@ -29,8 +29,8 @@ constexpr std::chrono::milliseconds kPause{500};
 
 bool HaveSameHolders(const LockVerdict& a, const LockVerdict& b) {
   return a.holder == b.holder && a.fence == b.fence &&
-         std::equal(a.leases.begin(), a.leases.end(), b.leases.begin(), b.leases.end(),
-                    [](const auto& x, const auto& y) { return x.id == y.id; });
+         std::ranges::equal(a.leases, b.leases,
+                            [](const auto& x, const auto& y) { return x.id == y.id; });
 }
 
 std::vector<std::string> ChangeRow(LockVerdict lock) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <memory>
+#include <ranges>
 #include <string>
 #include <vector>
 
@@ -42,14 +43,12 @@ Json ServerAsJson(const LocalServer& server, ServerState state) {
 }
 
 std::vector<ServerState> StatesOf(const std::vector<LocalServer>& servers) {
-  std::vector<ServerState> states;
-  for (const LocalServer& server : servers) states.push_back(StateOf(server));
-  return states;
+  return servers | std::views::transform(StateOf) | std::ranges::to<std::vector>();
 }
 
 bool AllRun(const std::vector<ServerState>& states) {
-  return std::all_of(states.begin(), states.end(),
-                     [](ServerState state) { return state == ServerState::kRunning; });
+  return std::ranges::all_of(states,
+                             [](ServerState state) { return state == ServerState::kRunning; });
 }
 
 Json ServersAsJson(const std::vector<LocalServer>& servers,
@@ -74,7 +73,7 @@ std::string UpText(const LocalNodes& nodes, bool already, const std::vector<Serv
   const char* const verb = states.size() == 1 ? " is " : " are ";
   const std::string all = CountText(states.size()), in = " in " + nodes.folder();
   if (AllRun(states)) return absl::StrCat(all, verb, already ? "already up" : "up", in);
-  const auto running = std::count(states.begin(), states.end(), ServerState::kRunning);
+  const auto running = std::ranges::count(states, ServerState::kRunning);
   return absl::StrCat("only ", running, " of ", all, " answer", in);
 }
 

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -95,8 +94,8 @@ std::string ExpandWord(std::string word, const ChildPlan& plan) {
     word.replace(0, head.size(), *value);
   }
   const auto is_plain = [is_quoted](char c) {
-    return absl::ascii_isalnum(c) || !absl::ascii_isascii(c) || absl::StrContains("_./+-@,", c) ||
-           (is_quoted && c == ' ');
+    return absl::ascii_isalnum(c) || !absl::ascii_isascii(c) ||
+           std::string_view("_./+-@,").contains(c) || (is_quoted && c == ' ');
   };
   return std::ranges::all_of(word, is_plain) ? word : "";
 }
@@ -108,9 +107,9 @@ std::vector<std::vector<std::string>> NeededCommands(const ChildPlan& plan) {
   const std::string outline = OutlineOf(line);
   std::vector<std::vector<std::string>> commands;
   for (const absl::string_view part : absl::StrSplit(outline, "&&")) {
-    if (part.find_first_of(";&\n") != part.npos || absl::StrContains(part, "||")) return {};
+    if (part.find_first_of(";&\n") != part.npos || part.contains("||")) return {};
     std::vector<std::string>& words = commands.emplace_back();
-    if (absl::StrContains(part, '|')) continue;
+    if (part.contains('|')) continue;
     for (const auto word : absl::StrSplit(part, absl::ByAnyChar(" \t"), absl::SkipEmpty())) {
       words.push_back(ExpandWord(line.substr(word.data() - outline.data(), word.size()), plan));
     }
@@ -121,7 +120,7 @@ std::vector<std::vector<std::string>> NeededCommands(const ChildPlan& plan) {
 // Moves `plan` to the directory of a `cd`. Returns false if in doubt.
 bool FollowCd(const std::string& dir, ChildPlan& plan) {
   // The shell resolves .. without regard to symbolic links.
-  if (dir.empty() || dir.starts_with('-') || absl::StrContains(dir, "..")) return false;
+  if (dir.empty() || dir.starts_with('-') || dir.contains("..")) return false;
   if (!dir.starts_with('/') && plan.Variable("CDPATH")) return false;
   plan.dir = dir.starts_with('/') || plan.dir.empty() ? dir : plan.dir + "/" + dir;
   return true;
@@ -154,7 +153,7 @@ absl::StatusOr<ChildPlan> PlanFor(std::vector<std::string> command, const JobSet
   if (!settings.user.empty()) {
     RETURN_IF_ERROR(TakeUser(settings.user, plan));
   }
-  plan.environment.insert(plan.environment.end(), settings.env.begin(), settings.env.end());
+  plan.environment.append_range(settings.env);
   AddMissingUserVariables(plan);
   if (plan.dir == "~" || plan.dir.starts_with("~/")) {
     plan.dir.replace(0, 1, plan.Variable("HOME").value_or("/"));

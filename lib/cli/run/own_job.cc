@@ -13,7 +13,6 @@
 #include <thread>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -73,7 +72,7 @@ class WaitChain {
   // Whether the process has one thread, which sleeps in this function of the kernel.
   static bool SleepsIn(pid_t pid, const char* function) {
     return NumbersIn(PathOf(pid, "task")).size() == 1 &&
-           absl::StrContains(ReadProcFile(PathOf(pid, "wchan")), function);
+           ReadProcFile(PathOf(pid, "wchan")).contains(function);
   }
 
   void AddOutputsOf(pid_t pid) {

@@ -61,7 +61,7 @@ OnLost ParseOnLost(const std::string& text) {
 
 // In `run -- -NAME... -- CMD`, the command begins behind the second `--`.
 void TakeNamesFromCommand(RunCommand& run) {
-  const auto mark = std::find(run.command.begin(), run.command.end(), "--");
+  const auto mark = std::ranges::find(run.command, "--");
   if (!run.names.empty() || mark == run.command.end()) return;
   run.names.assign(run.command.begin(), mark);
   run.command.erase(run.command.begin(), mark + 1);

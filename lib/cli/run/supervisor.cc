@@ -254,7 +254,7 @@ void Supervisor::SayWhatIsAwaited() {
 // Returns whether the program ends by the signal that ended the command, so that a shell's loop
 // ends, too. As in flock(1), this is a signal of the keyboard, or one that the program also got.
 bool Supervisor::EndsUsToo(int signal) const {
-  return signal == SIGINT || signal == SIGQUIT || passed_on_.count(signal) != 0;
+  return signal == SIGINT || signal == SIGQUIT || passed_on_.contains(signal);
 }
 
 // Ctrl-Z must stop the process that the shell knows, which is this one.

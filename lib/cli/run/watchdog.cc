@@ -177,9 +177,8 @@ class WatchdogProcess {
     if (!command_ended_ && kill(command_, 0) == 0) return false;
     std::vector<Descendant> all = descendants_.List();
     std::erase_if(all, [](const Descendant& process) { return process.zombie; });
-    return !all.empty() && std::all_of(all.begin(), all.end(), [](const Descendant& process) {
-      return process.out_of_reach;
-    });
+    return !all.empty() &&
+           std::ranges::all_of(all, [](const Descendant& process) { return process.out_of_reach; });
   }
 
   TimePoint NextAction() const {

@@ -39,7 +39,7 @@ class JobOperation : public Operation {
       return;
     }
     ScanNext(Scanned::kJobs, "*", [this, done = std::move(done)](const NamePage& page) mutable {
-      scanned_names_.insert(page.names.begin(), page.names.end());
+      scanned_names_.insert_range(page.names);
       ScanNames(std::move(done));
     });
   }

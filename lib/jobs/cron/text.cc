@@ -111,7 +111,8 @@ bool IsFurtherCronField(absl::string_view word) {
 
 // Whether the word looks like the path of a command.
 bool IsCronPath(absl::string_view word) {
-  return absl::StrContains("/.~$", word[0]) && std::ranges::any_of(word, absl::ascii_isalpha);
+  return std::string_view("/.~$").contains(word[0]) &&
+         std::ranges::any_of(word, absl::ascii_isalpha);
 }
 
 // Returns how many of `words` are meant as fields. The rest is a command, a comment or the like.
@@ -128,7 +129,8 @@ std::size_t CountCronFields(CronWords words) {
 // The fields are the first of `words`.
 absl::Status CronCountError(CronWords words, std::size_t count) {
   for (std::size_t i = 1; i < count; ++i) {
-    if (absl::StrContains(",-/", words[i - 1].back()) || absl::StrContains(",-/", words[i][0])) {
+    if (std::string_view(",-/").contains(words[i - 1].back()) ||
+        std::string_view(",-/").contains(words[i][0])) {
       const std::string field = absl::StrCat(words[i - 1], " ", words[i]);
       return core::InvalidArgument(absl::StrCat("a blank splits the field ", QuotedCron(field),
                                                 ": write lists, ranges and steps without blanks"));

@@ -33,7 +33,7 @@ bool IsZoneOfHost(std::string_view name) {
 // Abseil alone would also accept the path of any file, and names of its own, such as
 // "libc:localtime".
 bool MayBeIanaName(std::string_view name) {
-  const bool has_valid_characters = std::all_of(name.begin(), name.end(), [](unsigned char c) {
+  const bool has_valid_characters = std::ranges::all_of(name, [](unsigned char c) {
     return absl::ascii_isalnum(c) || c == '/' || c == '_' || c == '-' || c == '+';
   });
   return has_valid_characters && !name.empty() && name[0] != '/' && !IsZoneOfHost(name);

@@ -47,7 +47,7 @@ void DescribeKey(const LockKey& key, NodeView& view) {
   for (const KeyHolder& holder : key.holders) {
     view.leases.push_back({holder.owner, holder.slot, holder.ttl});
   }
-  std::sort(view.leases.begin(), view.leases.end(), [](const auto& a, const auto& b) {
+  std::ranges::sort(view.leases, [](const auto& a, const auto& b) {
     return std::tie(a.slot, a.owner) < std::tie(b.slot, b.owner);
   });
 }

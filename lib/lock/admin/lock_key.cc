@@ -42,7 +42,7 @@ bool ConsumeNumber(std::string_view& text, Number& number) {
 bool ParseHolder(std::string_view text, bool is_shared, KeyHolder& holder) {
   const std::string_view nonce = text.substr(0, text.find(':'));
   if (nonce.size() != core::kNonceDigits || nonce.size() == text.size()) return false;
-  if (!std::all_of(nonce.begin(), nonce.end(), absl::ascii_isxdigit)) return false;
+  if (!std::ranges::all_of(nonce, absl::ascii_isxdigit)) return false;
   text.remove_prefix(nonce.size() + 1);
   std::int64_t pttl = 0;
   if (!ConsumeNumber(text, holder.counter)) return false;

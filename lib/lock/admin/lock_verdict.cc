@@ -44,7 +44,7 @@ absl::InlinedVector<KeyList, 1> GroupByClaim(std::span<const LockKey> keys) {
   absl::InlinedVector<KeyList, 1> claims;
   for (const LockKey& key : keys) {
     if (!key.exists()) continue;
-    const auto matching = std::find_if(claims.begin(), claims.end(), [&](const KeyList& claim) {
+    const auto matching = std::ranges::find_if(claims, [&](const KeyList& claim) {
       return claim[0]->kind == key.kind && claim[0]->holder.nonce == key.holder.nonce;
     });
     if (matching == claims.end()) {
@@ -84,7 +84,7 @@ LockVerdict::Claim PublicClaim(const KeyList& claim) {
 // pointers, and is reordered.
 template <class Items, class Member>
 auto NthLargest(Items& items, int rank, Member member) {
-  std::sort(items.begin(), items.end(), [&](auto* a, auto* b) { return a->*member > b->*member; });
+  std::ranges::sort(items, [&](auto* a, auto* b) { return a->*member > b->*member; });
   return items[static_cast<std::size_t>(rank - 1)];
 }
 
@@ -104,7 +104,7 @@ void RecordGrantTime(std::uint64_t counter, LockVerdict& lock) {
 void DecideExclusive(const KeyList& claim, const LockVoters& voters, LockVerdict& lock) {
   absl::InlinedVector<std::uint64_t, kUsualMaxNodes> counters;
   for (const LockKey* key : claim) counters.push_back(key->holder.counter);
-  std::sort(counters.begin(), counters.end());
+  std::ranges::sort(counters);
   lock.state = LockVerdict::State::kHeld;
   lock.holder = claim[0]->holder.owner;
   lock.without_spare = voters.LacksSpareNode(NodesWith(claim));
@@ -168,7 +168,7 @@ void DecideShared(KeyList claim, const LockVoters& voters, LockVerdict& lock) {
   const auto lists_all_holders = [](const LockKey* key) {
     return std::ssize(key->holders) >= key->holder_count;
   };
-  if (std::all_of(claim.begin(), claim.end(), lists_all_holders)) {
+  if (std::ranges::all_of(claim, lists_all_holders)) {
     AddSharedHolders(claim, voters, lock);
     lock.holders = static_cast<int>(lock.leases.size());
   } else {

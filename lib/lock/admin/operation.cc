@@ -81,9 +81,8 @@ absl::Status Operation::CheckQuorumAnswered(std::string_view subject,
     const int answered_count = (core::NodeSet::First(node_count) - group.failed_nodes).count();
     if (answered_count >= group.quorum) continue;
     RETURN_IF_ERROR(client_.CheckOpen());
-    const auto denied_count =
-        std::count_if(group.votes.begin(), group.votes.end(),
-                      [](const auto& vote) { return vote.vote == Vote::kDenied; });
+    const auto denied_count = std::ranges::count_if(
+        group.votes, [](const auto& vote) { return vote.vote == Vote::kDenied; });
     const bool lacks_permissions = denied_count > 0 && node_count - denied_count < group.quorum;
     Failure failure = {.kind = lacks_permissions ? Failure::Kind::kOther : Failure::Kind::kNoQuorum,
                        .summary = node_count == 1 ? "the server cannot be read"

@@ -1,5 +1,6 @@
 #include "lock/admin/takeover_index.h"
 
+#include <ranges>
 #include <string_view>
 #include <utility>
 
@@ -46,9 +47,8 @@ void TakeoverIndex::NameOrHoldBack(std::vector<LockVerdict>& locks) {
 }
 
 std::vector<LockVerdict> TakeoverIndex::TakeHeldBack() {
-  std::vector<LockVerdict> locks;
-  locks.reserve(held_back_.size());
-  for (auto& [name, lock] : held_back_) locks.push_back(std::move(lock));
+  auto locks =
+      held_back_ | std::views::values | std::views::as_rvalue | std::ranges::to<std::vector>();
   held_back_.clear();
   unnamed_count_ = 0;
   return locks;

@@ -37,7 +37,7 @@ const Reply* FindRedirect(const wire::Replies& replies) {
     return nullptr;
   }
   // If only MULTI was refused, the other commands may have been executed one by one.
-  if (replies.front().is_error() && !std::all_of(replies.begin(), replies.end(), IsError)) {
+  if (replies.front().is_error() && !std::ranges::all_of(replies, IsError)) {
     return nullptr;
   }
   for (const Reply& reply : replies) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <asio/post.hpp>
 #include <chrono>
+#include <ranges>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -169,8 +170,7 @@ void ClusterDiscovery::FinishWithoutKnownCluster() {
 }
 
 absl::Status ClusterDiscovery::problem() const {
-  std::vector<absl::Status> all;
-  for (const Asked& asked : asked_) all.push_back(asked.problem);
+  const auto all = asked_ | std::views::transform(&Asked::problem) | std::ranges::to<std::vector>();
   return detail::WithCause(
       {CommonCode(all), "no node of the cluster can be reached: " + problems()},
       detail::CauseOf(all));

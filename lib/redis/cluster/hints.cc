@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <ranges>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -24,8 +25,7 @@ struct HintField {
 
 // The key is a hash, because each line repeats it, and a cluster can have 100 roots.
 std::string KeyOfRoots(const std::vector<Endpoint>& roots) {
-  std::vector<std::string> names;
-  for (const Endpoint& root : roots) names.push_back(root.name());
+  auto names = roots | std::views::transform(&Endpoint::name) | std::ranges::to<std::vector>();
   std::ranges::sort(names);
   const core::Sha1Digits digits = net::Sha1Hex(core::Joined(names));
   return {digits.begin(), digits.end()};
@@ -35,7 +35,7 @@ std::string KeyOfRoots(const std::vector<Endpoint>& roots) {
 
 void ClusterHints::StoreServers(const std::vector<Endpoint>& roots, std::string trusted_root,
                                 std::vector<core::KnownServer> servers) {
-  std::stable_partition(servers.begin(), servers.end(), std::mem_fn(&core::KnownServer::is_master));
+  std::ranges::stable_partition(servers, std::mem_fn(&core::KnownServer::is_master));
   if (servers.size() > kMaxHintedServers) servers.resize(kMaxHintedServers);
   const MutexLock lock(mutex_);
   Hint& hint = hints_[KeyOfRoots(roots)];

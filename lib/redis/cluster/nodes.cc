@@ -83,8 +83,7 @@ void ClusterNodes::OnEvent(ConnectionEvent event) {
 }
 
 bool ClusterNodes::AnyReady() const {
-  return std::any_of(sessions_.begin(), sessions_.end(),
-                     [](const auto& entry) { return entry.second->is_ready(); });
+  return std::ranges::any_of(sessions_, [](const auto& entry) { return entry.second->is_ready(); });
 }
 
 bool ClusterNodes::AnyOpen() const {

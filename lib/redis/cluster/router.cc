@@ -217,7 +217,7 @@ void ClusterRouter::LocateKeys(const std::vector<std::string>& keys, core::TimeP
 
 absl::StatusOr<Endpoint> ClusterRouter::OwnerOf(const std::vector<std::string>& keys) const {
   std::vector<std::string_view> words = {"WATCH"};
-  words.insert(words.end(), keys.begin(), keys.end());
+  words.append_range(keys);
   ASSIGN_OR_RETURN(const auto slot, core::SlotOfCommand(words));
   const auto node = slot ? cluster_->NodeFor(*slot, false) : cluster_->AnyMaster();
   if (node) return cluster_->endpoints->Reach(*node);

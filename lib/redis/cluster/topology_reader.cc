@@ -121,15 +121,15 @@ std::deque<TopologyReader::Candidate> TopologyReader::Candidates() {
     candidates.push_back(
         {.endpoint = endpoints_->ReachRoot(root), .address = address, .root = index});
   }
-  std::stable_sort(candidates.begin(), candidates.end(),
-                   [this](const Candidate& a, const Candidate& b) { return Rank(a) < Rank(b); });
+  std::ranges::stable_sort(
+      candidates, [this](const Candidate& a, const Candidate& b) { return Rank(a) < Rank(b); });
   return candidates;
 }
 
 int TopologyReader::Rank(const Candidate& candidate) const {
   const auto lost_it = [&](const Question& question) { return question.lost == candidate.address; };
   if (lost_it(questions_.front())) return kLostByOldestQuestion;
-  if (std::any_of(questions_.begin(), questions_.end(), lost_it)) return kLostByAnother;
+  if (std::ranges::any_of(questions_, lost_it)) return kLostByAnother;
   // A new client starts as it would without hints, which may be outdated.
   if (candidate.root == 0 && topology_.nodes().empty()) return kRequestedFirst;
   if (candidate.root >= 0) return kOrdinary;
@@ -214,9 +214,8 @@ void TopologyReader::DropKeptConnection() {
 
 void TopologyReader::Answer(const absl::Status& result,
                             absl::FunctionRef<bool(const Question&)> is_answered) {
-  const auto answered =
-      std::stable_partition(questions_.begin(), questions_.end(),
-                            [&](const Question& question) { return !is_answered(question); });
+  const auto answered = std::ranges::stable_partition(
+      questions_, [&](const Question& question) { return !is_answered(question); });
   std::vector<Question> taken(std::make_move_iterator(answered),
                               std::make_move_iterator(questions_.end()));
   questions_.erase(answered, questions_.end());

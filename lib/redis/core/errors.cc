@@ -182,7 +182,7 @@ bool IsInCodes(unsigned char c) {
 // The text's first word, if it looks like a code.
 std::string_view CodeIn(std::string_view text) {
   const std::string_view word = text.substr(0, text.find(' '));
-  return std::all_of(word.begin(), word.end(), IsInCodes) ? word : std::string_view();
+  return std::ranges::all_of(word, IsInCodes) ? word : std::string_view();
 }
 
 RedisError ParseError(std::string_view text) {

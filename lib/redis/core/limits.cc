@@ -145,7 +145,7 @@ class UrlSettingsMerge {
 
 absl::Status CheckClientName(const std::string& name) {
   const auto is_plain = [](char c) { return c > ' ' && c <= '~'; };
-  if (std::all_of(name.begin(), name.end(), is_plain)) return absl::OkStatus();
+  if (std::ranges::all_of(name, is_plain)) return absl::OkStatus();
   return InvalidArgument("client_name \"" + Printable(name) +
                          "\" has a space, or another character that is no printable ASCII");
 }

@@ -21,10 +21,10 @@ bool IsIpv6Character(unsigned char c) { return absl::ascii_isxdigit(c) || c == '
 bool IsIpv6(std::string_view host) {
   const std::size_t end = std::min(host.find('%'), host.size());
   const std::string_view address = host.substr(0, end);
-  if (!std::all_of(address.begin(), address.end(), IsIpv6Character)) return false;
+  if (!std::ranges::all_of(address, IsIpv6Character)) return false;
   if (end == host.size()) return true;
   const std::string_view zone = host.substr(end + 1);
-  return !zone.empty() && std::all_of(zone.begin(), zone.end(), IsNameCharacter);
+  return !zone.empty() && std::ranges::all_of(zone, IsNameCharacter);
 }
 
 }  // namespace
@@ -38,8 +38,8 @@ std::optional<std::string> CleanHost(std::string_view host) {
   if (host.empty() || host.size() > kMaxHostBytes) return std::nullopt;
   // One spelling for each host, so that a node is the same wherever it is named.
   std::string clean = absl::AsciiStrToLower(ToAbsl(host));
-  const bool valid = clean.contains(':') ? IsIpv6(clean)
-                                         : std::all_of(clean.begin(), clean.end(), IsNameCharacter);
+  const bool valid =
+      clean.contains(':') ? IsIpv6(clean) : std::ranges::all_of(clean, IsNameCharacter);
   if (!valid) return std::nullopt;
   return clean;
 }

@@ -452,7 +452,7 @@ ReplyReader::Result ReplyReader::Fail(std::string error) {
 }
 
 bool ReplyReader::is_other_protocol() const {
-  return !start_.empty() && std::string_view("+-:$*").find(start_[0]) == std::string_view::npos &&
+  return !start_.empty() && !std::string_view("+-:$*").contains(start_[0]) &&
          (start_.starts_with("HTTP/") || builder_->problem.empty());
 }
 

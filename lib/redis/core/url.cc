@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
 #include "base/text.h"
 #include "holdfast/endpoint.h"
@@ -52,15 +51,15 @@ bool HasSecondUrl(std::string_view url) {
   constexpr std::string_view kWhiteSpace = " \t\r\n\v\f";
   const std::size_t end = std::min(url.find_first_of(kWhiteSpace), url.size());
   url.remove_prefix(std::min(url.find_first_not_of(kWhiteSpace, end), url.size()));
-  return std::any_of(kSchemes.begin(), kSchemes.end(),
-                     [&](const Scheme& scheme) { return url.starts_with(scheme.prefix); });
+  return std::ranges::any_of(kSchemes,
+                             [&](const Scheme& scheme) { return url.starts_with(scheme.prefix); });
 }
 
 // Whether the text before an '@' ends in a query. Then the text behind the '@' is the rest of a
 // value, and no host. A password may have a '?', too, but does not look like an address before it.
 bool EndsInQuery(std::string_view text) {
   const std::string lower = absl::AsciiStrToLower(core::ToAbsl(text));
-  if (absl::StrContains(lower, "?password=") || absl::StrContains(lower, "&password=")) return true;
+  if (lower.contains("?password=") || lower.contains("&password=")) return true;
   const std::string_view front = text.substr(0, text.find('?'));
   if (front == text || !core::StartsWithParameter(text.substr(front.size() + 1))) return false;
   const std::size_t colon = front.rfind(':');
@@ -99,7 +98,7 @@ std::string TakeUserInfo(std::string_view& rest, Endpoint& endpoint) {
   if (EndsInQuery(rest.substr(0, at))) {
     return "an '@' in a parameter must be written as %40, and a '?' in a password as %3F";
   }
-  if (rest.substr(0, at).find('/') != std::string_view::npos) {
+  if (rest.substr(0, at).contains('/')) {
     return "a '/' in the user name or the password must be written as %2F";
   }
   const std::string_view user_info = rest.substr(0, at);
@@ -132,7 +131,7 @@ std::string TakeHost(std::string_view& rest, Endpoint& endpoint) {
       return "'" + Printable({&c, 1}) + "' cannot be part of a host";
     }
   }
-  if (bracketed && std::count(host.begin(), host.end(), ':') < 2) {
+  if (bracketed && std::ranges::count(host, ':') < 2) {
     return "no IPv6 address between '[' and ']'";
   }
   if (!host.empty()) endpoint.host = std::move(host);
@@ -173,7 +172,7 @@ std::string TakePath(std::string_view& rest, Endpoint& endpoint) {
   if (encoded.front() != '/') return "the path does not start with '/'";
   auto path = PercentDecode(encoded);
   if (!path) return "bad percent-encoding in the path";
-  if (path->find('\0') != std::string::npos) return "\\x00 cannot be part of a path";
+  if (path->contains('\0')) return "\\x00 cannot be part of a path";
   if (path->size() > kMaxUnixPath) {
     return "the path has " + std::to_string(path->size()) + " bytes, and a unix socket's at most " +
            std::to_string(kMaxUnixPath);
@@ -201,7 +200,7 @@ std::string ParseRest(std::string_view rest, Endpoint& endpoint, bool may_quote 
   }
   const std::span<const Take> parts =
       scheme->unix_socket ? std::span<const Take>(kPartsOfUnixUrl) : kPartsOfHostUrl;
-  const bool is_list = rest.find(";" + std::string(scheme->prefix)) != rest.npos;
+  const bool is_list = rest.contains(";" + std::string(scheme->prefix));
   for (const Take take : parts) {
     problem = take(rest, endpoint);
     if (problem.empty()) continue;

@@ -6,7 +6,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
@@ -20,7 +19,7 @@ namespace {
 // Whether `word` is one of the words of `list`, which have spaces between them.
 bool IsAmong(std::string_view word, std::string_view list) {
   const auto words = absl::StrSplit(ToAbsl(list), ' ');
-  return std::find(words.begin(), words.end(), ToAbsl(word)) != words.end();
+  return std::ranges::contains(words, ToAbsl(word));
 }
 
 std::optional<bool> SwitchOf(const std::string& value) {
@@ -70,7 +69,7 @@ std::string ReadClientName(const std::string& value, QueryState& query) {
 template <std::string UrlSettings::* kField>
 std::string ReadTlsFile(const std::string& value, QueryState& query) {
   query.needs_tls = true;
-  if (absl::StrContains(value, '\0')) return "has \\x00, which cannot be part of a path";
+  if (value.contains('\0')) return "has \\x00, which cannot be part of a path";
   return SetOnce(value, query.endpoint.settings.*kField);
 }
 
@@ -264,8 +263,8 @@ std::optional<std::string> PercentDecode(std::string_view text) {
 std::string PercentEncode(std::string_view text, std::string_view plain) {
   std::string encoded;
   for (const char c : text) {
-    if (absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("-._~", c) ||
-        plain.contains(c)) {
+    if (absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
+        std::string_view("-._~").contains(c) || plain.contains(c)) {
       encoded.push_back(c);
     } else {
       encoded += "%" + absl::AsciiStrToUpper(absl::BytesToHexString({&c, 1}));

@@ -93,7 +93,7 @@ void Session::OnLoggedIn() {
 
 // A server that does not report its role is taken for a master.
 void Session::OnRoleReply(core::ReplyView reply) {
-  if (reply.text().find("\nrole:slave") == std::string_view::npos) return SetReady();
+  if (!reply.text().contains("\nrole:slave")) return SetReady();
   if (!link_->has_more_addresses()) return link_->Fail({Vote::kDown, "it is a replica"});
   replicas_.push_back(link_->address());
   link_->Detach();

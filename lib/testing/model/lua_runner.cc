@@ -28,7 +28,7 @@ void PopToReply(lua_State* lua, Reply& reply, std::size_t parent = Reply::kNone)
 // The text of an error or status as it goes over the wire: one line.
 std::string OneLine(std::string_view text) {
   std::string line(text);
-  std::replace_if(line.begin(), line.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
+  std::ranges::replace_if(line, [](char c) { return c == '\r' || c == '\n'; }, ' ');
   return line;
 }
 
@@ -401,14 +401,14 @@ bool LuaRunner::ReadArguments(lua_State* lua) {
 }
 
 void LuaNode::Load(const Script& script) {
-  if (std::find(scripts_.begin(), scripts_.end(), &script) == scripts_.end()) {
+  if (!std::ranges::contains(scripts_, &script)) {
     scripts_.push_back(&script);
   }
 }
 
 const Script* LuaNode::FindScript(std::string_view sha1) const {
-  const auto found = std::find_if(scripts_.begin(), scripts_.end(),
-                                  [sha1](const Script* script) { return script->sha1 == sha1; });
+  const auto found =
+      std::ranges::find_if(scripts_, [sha1](const Script* script) { return script->sha1 == sha1; });
   return found == scripts_.end() ? nullptr : *found;
 }
 

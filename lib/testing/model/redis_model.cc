@@ -17,9 +17,8 @@ namespace {
 constexpr std::string_view kNoInteger = "ERR value is not an integer or out of range";
 
 bool EqualsIgnoringCase(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](unsigned char x, unsigned char y) {
-    return std::toupper(x) == std::toupper(y);
-  });
+  return std::ranges::equal(
+      a, b, [](unsigned char x, unsigned char y) { return std::toupper(x) == std::toupper(y); });
 }
 
 // As strict as Redis: no sign for plus, no leading zeros or spaces.
@@ -143,8 +142,7 @@ void RedisModel::Execute(Words argv, std::int64_t now_us, Reply& reply, Caller c
     return call.AnswerError("ERR Wrong number of args calling Redis command from script");
   }
   std::string name(command->name);
-  std::transform(name.begin(), name.end(), name.begin(),
-                 [](unsigned char c) { return tolower(c); });
+  std::ranges::transform(name, name.begin(), [](unsigned char c) { return tolower(c); });
   call.AnswerError("ERR wrong number of arguments for '" + name + "' command");
 } catch (const std::domain_error& unknown) {
   reply.Clear();
@@ -217,9 +215,8 @@ void RedisModel::Del(const Call& call) {
 
 void RedisModel::Exists(const Call& call) {
   const Words keys = call.argv.subspan(1);
-  call.AnswerInteger(std::count_if(keys.begin(), keys.end(), [&](std::string_view key) {
-    return Find(key, call.now_ms()) != nullptr;
-  }));
+  call.AnswerInteger(std::ranges::count_if(
+      keys, [&](std::string_view key) { return Find(key, call.now_ms()) != nullptr; }));
 }
 
 void RedisModel::FlushAll(const Call& call) {

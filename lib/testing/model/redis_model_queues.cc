@@ -29,7 +29,7 @@ std::vector<Member> InOrder(const RedisModel::SortedSet* set) {
   std::vector<Member> members;
   if (set == nullptr) return members;
   for (const auto& [member, score] : *set) members.emplace_back(score, member);
-  std::sort(members.begin(), members.end());
+  std::ranges::sort(members);
   return members;
 }
 

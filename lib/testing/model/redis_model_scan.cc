@@ -23,7 +23,7 @@ void RedisModel::Scan(const Call& call) {
     const std::size_t place = std::hash<std::string>()(key) | 1;
     if (place >= *cursor && MatchesGlob(call.argv[3], key)) rest.emplace_back(place, key);
   }
-  std::sort(rest.begin(), rest.end());
+  std::ranges::sort(rest);
   const std::size_t array = call.reply.AddArray(Reply::kNone);
   call.reply.AddText(array, ReplyType::kString,
                      std::to_string(rest.size() > *count ? rest[*count].first : 0));

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 #include <system_error>
@@ -393,8 +394,7 @@ CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string
 }
 
 std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByName& file) {
-  std::vector<std::string> names;
-  for (const auto& [name, job] : file) names.push_back(name);
+  auto names = file | std::views::keys | std::ranges::to<std::vector>();
   // A suggestion is not worth an error.
   const JobList list = admin.client.ListJobs().value_or(JobList());
   for (const JobRecord& job : list.jobs) {
@@ -473,7 +473,7 @@ bool EachGroupVotes(const AdminClient& admin) {
         cause == NodeCause::kRestarted || cause == NodeCause::kTrustedFailover;
     if (nodes[i].ready || do_jobs_wait) ++votes[i / size];
   }
-  return !votes.empty() && *std::min_element(votes.begin(), votes.end()) >= admin.quorum();
+  return !votes.empty() && *std::ranges::min_element(votes) >= admin.quorum();
 }
 
 std::string ProblemLine(const JobProblem& problem) {

@@ -156,8 +156,7 @@ void JobAttempts::Terminate() const {
 }
 
 std::size_t JobAttempts::running() const {
-  return std::count_if(processes_.begin(), processes_.end(),
-                       [](const auto& each) { return !each.second.withdrawn; });
+  return std::ranges::count_if(processes_, [](const auto& each) { return !each.second.withdrawn; });
 }
 
 std::size_t JobAttempts::CountRunsInProgress() const {

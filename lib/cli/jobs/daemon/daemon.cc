@@ -81,8 +81,8 @@ auto AccessOf(const ClientOptions& options) {
 
 // Returns the jobs of this name. There are several if the crontabs of different users have one.
 std::span<const Job> JobsNamed(const std::vector<Job>& sorted, const std::string& name) {
-  const auto first = std::partition_point(sorted.begin(), sorted.end(),
-                                          [&name](const Job& job) { return job.name < name; });
+  const auto first =
+      std::ranges::partition_point(sorted, [&name](const Job& job) { return job.name < name; });
   const auto end =
       std::find_if(first, sorted.end(), [&name](const Job& job) { return job.name != name; });
   return {first, end};
@@ -236,8 +236,8 @@ std::vector<int> SchedulerDaemon::Connect() {
 }
 
 void SchedulerDaemon::Announce(const char* event, const std::string& lead, const JobsFile& file) {
-  const auto others = std::count_if(file.jobs.begin(), file.jobs.end(),
-                                    [&file](const Job& job) { return job.zone != file.zone; });
+  const auto others =
+      std::ranges::count_if(file.jobs, [&file](const Job& job) { return job.zone != file.zone; });
   log_.Write(event, "",
              absl::StrCat(lead, "jobs: ", file.jobs.size(), "; time zone: ", file.zone,
                           others > 0 ? absl::StrCat(" (another for ", others, " of them)") : "",
@@ -268,7 +268,7 @@ void SchedulerDaemon::Load(JobsFile file, core::JobTime start) {
   scheduler_.SetGroup(file.group);
   scheduler_.SetHasUnreadableJobs(!file.errors.empty() || file.may_lack_jobs);
   std::vector<Job> jobs = std::move(file.jobs);
-  std::sort(jobs.begin(), jobs.end(), HasPrecedence);
+  std::ranges::sort(jobs, HasPrecedence);
   for (const Job& old : jobs_) {
     if (!JobsNamed(jobs, old.name).empty()) continue;
     scheduler_.Remove(old.name);

@@ -8,7 +8,6 @@
 #include <unordered_map>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
@@ -46,7 +45,7 @@ std::string ShellLineWithoutArguments(const std::string& line) {
   const std::size_t end = program.start + program.text.size();
   std::string shortened = line.substr(0, end);
   for (const char c : OutlineOf(line).substr(end)) {
-    if (absl::StrContains(";&|\n", c)) {
+    if (std::string_view(";&|\n").contains(c)) {
       shortened += c;
     } else if (!shortened.ends_with(" _")) {
       shortened += " _";
@@ -69,7 +68,7 @@ StartQuestion QuestionAbout(const Job& job, bool is_on_failure) {
   for (const auto& [name, value] : settings.env) {
     const bool guides_search =
         name.ends_with("PATH") || name == "HOME" || name.starts_with("BASH_");
-    const bool may_be_expanded = absl::StrContains(line, '$') && absl::StrContains(line, name);
+    const bool may_be_expanded = line.contains('$') && line.contains(name);
     if (guides_search || may_be_expanded) question.settings.env.emplace_back(name, value);
   }
   return question;

@@ -9,7 +9,6 @@
 #include <chrono>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "asio/read.hpp"
@@ -32,7 +31,7 @@ std::size_t MostHttpConnections() {
 }
 
 bool HasEmptyLine(const std::string& text) {
-  return absl::StrContains(text, "\n\r\n") || absl::StrContains(text, "\n\n");
+  return text.contains("\n\r\n") || text.contains("\n\n");
 }
 
 }  // namespace

@@ -75,7 +75,7 @@ void JobMetricsCache::UseServers(ClientOptions options, bool has_changed) {
 void JobMetricsCache::SetOwnJobs(std::set<std::string> names, std::set<std::string> enabled) {
   own_names_ = std::move(names);
   enabled_names_ = std::move(enabled);
-  names_.insert(own_names_.begin(), own_names_.end());
+  names_.insert_range(own_names_);
 }
 
 void JobMetricsCache::Refresh(std::function<void()> done) {
@@ -137,7 +137,7 @@ void JobMetricsCache::OnListed(absl::StatusOr<std::set<std::string>> names) {
     const bool has_new_names = !std::ranges::includes(names_, *names);
     if (has_new_names) refresh_due_at_ = {};
     names_ = *std::move(names);
-    names_.insert(own_names_.begin(), own_names_.end());
+    names_.insert_range(own_names_);
   }
   listing_due_at_ = Clock::now() + pause;
   ReadIfAwaitingListing();

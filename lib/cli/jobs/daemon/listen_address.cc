@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "asio/io_context.hpp"
 #include "base/status.h"
@@ -25,7 +24,7 @@ using asio::ip::tcp;
 bool IsHostCharacter(char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_'; }
 
 std::string CannotListenText(const ListenAddress& address) {
-  const bool is_ipv6 = absl::StrContains(address.host, ':');
+  const bool is_ipv6 = address.host.contains(':');
   const std::string host = is_ipv6 ? "[" + address.host + "]" : address.host;
   return absl::StrCat("cannot listen on ", host, ":", address.port, " (--listen)");
 }

@@ -4,6 +4,7 @@
 #include <exception>
 #include <functional>
 #include <map>
+#include <ranges>
 #include <set>
 #include <string>
 #include <string_view>
@@ -122,9 +123,7 @@ class SchedulerListener::Pages {
     gauges.Gauge("scheduler_configuration_valid",
                  "1 if the scheduler's configuration is valid. Otherwise it starts no runs.",
                  state_.has_valid_configuration ? 1 : 0);
-    std::vector<JobStats> stats;
-    stats.reserve(stats_.size());
-    for (const auto& [name, job] : stats_) stats.push_back(job);
+    const auto stats = stats_ | std::views::values | std::ranges::to<std::vector>();
     return gauges.Take() + PrometheusText(stats);
   }
 

@@ -34,7 +34,7 @@ std::vector<std::string> WordsFor(const Job& job, JobRecord::Time planned,
   add_time("--max-hold", job.options.max_run);
   add_time("--wait", wait);
   words.insert(words.end(), {"--", job.name, "--"});
-  words.insert(words.end(), job.command.begin(), job.command.end());
+  words.append_range(job.command);
   return words;
 }
 

@@ -128,8 +128,8 @@ class CrontabReader {
   // These characters look like a blank or like nothing, but would silently change a name or a
   // command, or turn settings into prose.
   bool HasPlainBlanks(std::string_view text) {
-    if (text.find(config::kNoBreakSpace) != text.npos) Fail(config::kNoBreakSpaceError);
-    if (text.find(config::kByteOrderMark) != text.npos) {
+    if (text.contains(config::kNoBreakSpace)) Fail(config::kNoBreakSpaceError);
+    if (text.contains(config::kByteOrderMark)) {
       Fail("a byte order mark (U+FEFF) within the line; remove it");
     }
     return reader_.status().ok();
@@ -156,7 +156,7 @@ class CrontabReader {
   }
 
   bool IsKey(const std::string& key) const {
-    return std::ranges::find(job_keys_, key, &config::Row::key) != job_keys_.end();
+    return std::ranges::contains(job_keys_, key, &config::Row::key);
   }
 
   // Whether a comment with settings follows other text.

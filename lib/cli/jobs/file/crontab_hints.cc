@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/common/usage.h"
@@ -61,17 +60,17 @@ std::string VariableWarning(const Assignment& variable) {
     return absl::StrCat(name, " is an ordinary variable; did you mean ", upper, "?");
   }
   // CRON_ID is as close to CRON_TZ as CRONTZ is.
-  if (absl::StrContains(upper, "Z") && upper != "CRON_TZ") {
+  if (upper.contains("Z") && upper != "CRON_TZ") {
     std::string text = NearMiss(name + " is an ordinary variable", upper, {"CRON_TZ"});
     if (!text.empty()) return text;
   }
   if (std::string text = ExpansionWarning(name, value); !text.empty()) return text;
-  if (!quoted && (absl::StrContains(value, " #") || absl::StrContains(value, "\t#"))) {
+  if (!quoted && (value.contains(" #") || value.contains("\t#"))) {
     return name +
            ": the # and the rest of the line are part of the value, as with cron; a comment "
            "needs a line of its own";
   }
-  if (value.find(config::kNoBreakSpace) != value.npos) {
+  if (value.contains(config::kNoBreakSpace)) {
     return name + ": the value has a no-break space (U+00A0)";
   }
   return "";
@@ -79,7 +78,7 @@ std::string VariableWarning(const Assignment& variable) {
 
 std::string ExpansionWarning(const std::string& name, const std::string& value) {
   for (const std::string& reference : {"$" + name, std::string("$HOME"), std::string("${")}) {
-    if (absl::StrContains(value, reference)) {
+    if (value.contains(reference)) {
       return name + ": variables in a value are not expanded, as with cron; write the value out";
     }
   }
@@ -114,10 +113,10 @@ std::string CommandWarning(std::string_view typed, const CommandAndInput& parts)
     return "the command ends at the first %, as with cron, and the rest is its input; for a "
            "percent sign, write \\%";
   }
-  if (typed.find(config::kNoBreakSpace) != typed.npos) {
+  if (typed.contains(config::kNoBreakSpace)) {
     return "the command has a no-break space (U+00A0), which does not separate words";
   }
-  if (absl::StrContains(parts.command, "\\\\")) {
+  if (parts.command.contains("\\\\")) {
     return "the shell gets \\\\ as typed, as with cronie; Debian's cron passes only one backslash";
   }
   return "";

@@ -66,7 +66,8 @@ bool IsLikeDuration(std::string_view word) {
   const std::size_t digits = std::min(word.find_first_not_of("0123456789"), word.size());
   const std::string unit = " " + absl::AsciiStrToLower(core::ToAbsl(word.substr(digits)));
   return core::ParseDuration(word).ok() ||
-         (digits > 0 && absl::StrContains(" seconds secs minutes mins hours hrs days weeks", unit));
+         (digits > 0 &&
+          std::string_view(" seconds secs minutes mins hours hrs days weeks").contains(unit));
 }
 
 // Any step from `size` on selects only the first value of its range.
@@ -83,7 +84,7 @@ std::string WithStepsUpTo(int size, const std::string& field) {
 
 // Whether the word is a nickname such as @daily, or is valid as one of the five time fields.
 bool IsValidAmongTimes(const std::string& word) {
-  if (absl::StrContains(word, '=')) return false;
+  if (word.contains('=')) return false;
   if (word.starts_with('@')) return true;
   for (int field = 0; field < kTimeFields; ++field) {
     std::vector<std::string> fields(kTimeFields, "*");

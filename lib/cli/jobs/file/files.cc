@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
@@ -94,7 +93,7 @@ bool IsNameOfLeftover(const std::string& name) {
                                            ".save", ".swp",    ".tmp"};
   const auto ends_name = [&name](std::string_view ending) { return name.ends_with(ending); };
   return name.starts_with("tmp.") || name.starts_with('#') || name == "cron.update" ||
-         absl::StrContains(name, ".dpkg-") || std::ranges::any_of(kEndings, ends_name);
+         name.contains(".dpkg-") || std::ranges::any_of(kEndings, ends_name);
 }
 
 // cronie, the cron of RHEL and Fedora, runs every file of cron.d but these.
@@ -148,7 +147,7 @@ std::string HowOthersWrite(const std::string& path) {
 }
 
 std::string WithNames(const std::string& text, const std::map<int, std::string>& names) {
-  const char* const line_end = absl::StrContains(text, "\r\n") ? "\r\n" : "\n";
+  const char* const line_end = text.contains("\r\n") ? "\r\n" : "\n";
   std::string result(text.starts_with(config::kByteOrderMark) ? config::kByteOrderMark : "");
   int number = 0;
   for (const absl::string_view line : absl::StrSplit(text.substr(result.size()), '\n')) {
@@ -230,7 +229,7 @@ absl::StatusOr<FileStamps> StampsAt(const std::string& path) {
 
 std::string SpoolName(const std::string& path) {
   for (const std::filesystem::path& each : {FullPath(path), TargetOf(path)}) {
-    if (absl::StrContains(each.string(), core::ToAbsl(core::kSpoolFolder))) return each.filename();
+    if (each.string().contains(core::kSpoolFolder)) return each.filename();
   }
   return "";
 }

@@ -140,7 +140,7 @@ void TellGeneratedNamesApart(JobsFile& folder) {
     }
   }
   const auto is_of_root = [](const Job* job) { return job->spool_user == "root"; };
-  std::stable_partition(unnamed.begin(), unnamed.end(), is_of_root);
+  std::ranges::stable_partition(unnamed, is_of_root);
   std::map<std::string, const Job*> generated;  // By name.
   for (Job* const job : unnamed) {
     const auto named = written.find({job->spool_user, job->name});

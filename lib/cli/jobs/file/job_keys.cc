@@ -47,7 +47,7 @@ std::string TypedText(const ConfigValue& value, ConfigReader& reader) {
   } else {
     reader.Put(value, {"", &text});
   }
-  if (text.find(config::kNoBreakSpace) != std::string::npos) {
+  if (text.contains(config::kNoBreakSpace)) {
     reader.Notice(value, "the text has a no-break space (U+00A0), which does not separate words");
   }
   return text;
@@ -84,7 +84,7 @@ std::vector<std::string> CommandWords(const ConfigValue& list, ConfigReader& rea
   }
   // As in: [ -f file ]
   const bool is_test = words.size() == 1 && !list.children[0].quoted &&
-                       words[0].find_first_of("-$") == 0 && words[0].find(' ') != std::string::npos;
+                       words[0].find_first_of("-$") == 0 && words[0].contains(' ');
   if (is_test || list.eaten != '\0') {
     reader.Report(list, "YAML reads [ ] as a list of words; a line for the shell needs quotes");
   }

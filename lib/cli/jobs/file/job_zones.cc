@@ -6,7 +6,6 @@
 #include <ctime>
 #include <set>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/common/process.h"
@@ -24,7 +23,7 @@ bool HostUsesUtc() {
   for (const char* const alias : {"/GMT", "/GMT0", "/Greenwich", "/UCT", "/Universal", "/Zulu"}) {
     if (name.ends_with(alias)) return true;
   }
-  const bool names_place = absl::StrContains(name, '/') && !name.ends_with("/localtime");
+  const bool names_place = name.contains('/') && !name.ends_with("/localtime");
   if (names_place && LacksLocalZone()) return false;
   tzset();
   const auto now = std::chrono::system_clock::now();

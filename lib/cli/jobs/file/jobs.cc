@@ -66,7 +66,7 @@ bool IsCrontab(const std::string& text) {
     std::string_view line = WithoutBlanks(core::ToStd(whole));
     if (line.empty() || line.starts_with('#')) continue;
     if (BeginsWithTimes(line) || IsAssignment(line)) return true;
-    const bool has_key = TakeWord(line).find(':') != line.npos || line.starts_with(':');
+    const bool has_key = TakeWord(line).contains(':') || line.starts_with(':');
     const bool has_sign = WithoutBlanks(core::ToStd(whole)).find_first_of("{[/%&!?-`") == 0;
     if (is_first && (has_key || has_sign)) return false;
     is_first = false;
@@ -88,7 +88,7 @@ bool HasOnlyComments(const std::string& text) {
 void CheckSplitTexts(const ConfigValue& job, const config::Table& keys, ConfigReader& reader) {
   for (const ConfigValue& entry : job.children) {
     if (job.kind != ConfigValue::kMap || entry.kind != ConfigValue::kNull) continue;
-    if (std::ranges::find(keys, entry.key, &config::Row::key) != keys.end()) continue;
+    if (std::ranges::contains(keys, entry.key, &config::Row::key)) continue;
     reader.Report({.line = entry.line},
                   "unknown key without a value; a key needs a colon and a blank after it, and "
                   "between { and } a text with a comma needs quotes");
@@ -99,7 +99,7 @@ void CheckSplitTexts(const ConfigValue& job, const config::Table& keys, ConfigRe
 void CheckIndentation(const ConfigValue& jobs, const config::Table& keys, ConfigReader& reader) {
   for (const ConfigValue& job : jobs.children) {
     if (job.kind == ConfigValue::kMap && (job.key != "env" || job.Has("command"))) continue;
-    if (std::ranges::find(keys, job.key, &config::Row::key) == keys.end()) continue;
+    if (!std::ranges::contains(keys, job.key, &config::Row::key)) continue;
     reader.Report(job,
                   "has the indentation of a job's name; indent it further for the job above, or "
                   "not at all for a default");

@@ -10,7 +10,6 @@
 
 #include "CLI/App.hpp"
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/time.h"
@@ -80,7 +79,7 @@ CallWords::const_iterator FindProgramWord(const CallWords& words) {
     if (IsCommandGroup(*word)) return word;
     const bool is_value = !lock_file_follows && (previous == "-s" || previous == "-u");
     if (is_value || word->empty() || word->starts_with('-') || absl::ascii_isdigit(word->front()) ||
-        absl::StrContains(*word, '=') || std::exchange(lock_file_follows, false)) {
+        word->contains('=') || std::exchange(lock_file_follows, false)) {
       continue;
     }
     const std::string name = ProgramFileName(*word);
@@ -177,9 +176,7 @@ bool IsTtlOfJob(std::chrono::milliseconds ttl, const Job& job, const JobsFileCon
 }  // namespace
 
 std::vector<UnheededFlag> UnheededFlagsOf(const Job& job, const JobsFileContext& context) {
-  const auto mentions_flag = [](const std::string& word) {
-    return absl::StrContains(word, "--once-per");
-  };
+  const auto mentions_flag = [](const std::string& word) { return word.contains("--once-per"); };
   if (std::ranges::none_of(job.command, mentions_flag)) return {};
   std::optional<RunCall> call = FindOwnRun(job.command, job, 0);
   if (!call) return {};

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace holdfast::core {
@@ -13,7 +12,7 @@ constexpr milliseconds kPauseBetweenSurveys{1'000};
 // If an alarm is later than this, the process was stopped.
 constexpr milliseconds kUsualAlarmDelay{50};
 
-bool IsIpv6Address(const std::string& address) { return absl::StrContains(address, ':'); }
+bool IsIpv6Address(const std::string& address) { return address.contains(':'); }
 
 }  // namespace
 

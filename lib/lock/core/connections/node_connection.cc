@@ -277,7 +277,7 @@ bool NodeConnection::Send(std::span<const Tag> tags, const ScriptCall& call, boo
     if (should_retry_at_once_) return false;
     // The command is accepted but not sent. OnEnd() fails it after OnDown() has announced the
     // reconnect, so that its caller can wait for the new socket (rule 13).
-    unsent_tags_.insert(unsent_tags_.end(), tags.begin(), tags.end());
+    unsent_tags_.append_range(tags);
     return true;
   }
   link_->pipeline().Call(tags, call, now + link_->command_timeout());

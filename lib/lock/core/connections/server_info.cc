@@ -40,7 +40,7 @@ Line ParseLine(std::string_view line) {
   const std::size_t colon = line.find(':');
   if (colon == std::string_view::npos) return {};
   const std::string_view key = line.substr(0, colon);
-  if (!std::all_of(key.begin(), key.end(), IsFieldNameCharacter)) return {};
+  if (!std::ranges::all_of(key, IsFieldNameCharacter)) return {};
   return {.key = key, .value = line.substr(colon + 1)};
 }
 
@@ -54,8 +54,7 @@ std::string_view TakeLine(std::string_view& text) {
 }
 
 std::string ParseRunId(std::string_view value) {
-  const bool is_valid =
-      value.size() == kRunIdDigits && std::all_of(value.begin(), value.end(), IsHexDigit);
+  const bool is_valid = value.size() == kRunIdDigits && std::ranges::all_of(value, IsHexDigit);
   return std::string(is_valid ? value : "");
 }
 

@@ -90,7 +90,7 @@ constexpr Group kCommandGroups[] = {
 consteval std::size_t CountNames() {
   std::size_t names = 0;
   for (const Group& group : kCommandGroups) {
-    names += static_cast<std::size_t>(std::count(group.names.begin(), group.names.end(), ' '));
+    names += static_cast<std::size_t>(std::ranges::count(group.names, ' '));
   }
   return names;
 }
@@ -107,7 +107,7 @@ consteval std::array<CommandRow, CountNames()> MakeTable() {
       rest.remove_prefix(end + 1);
     }
   }
-  std::sort(table.begin(), table.end(), ByName);
+  std::ranges::sort(table, ByName);
   return table;
 }
 
@@ -115,7 +115,7 @@ constexpr std::array<CommandRow, CountNames()> kTable = MakeTable();
 
 const CommandRow* Find(std::string_view name) {
   const CommandRow wanted = {.name = name};
-  const auto row = std::lower_bound(kTable.begin(), kTable.end(), wanted, ByName);
+  const auto row = std::ranges::lower_bound(kTable, wanted, ByName);
   return row != kTable.end() && row->name == name ? &*row : nullptr;
 }
 

@@ -61,7 +61,7 @@ std::optional<SplitCommand> Split(std::span<const std::string_view> words) {
     if (is_new) split.parts.push_back({.slot = slot, .words = {words[0]}});
     SplitCommand::Part& part = split.parts[found->second];
     const auto key_and_value = words.subspan(i, how->step);
-    part.words.insert(part.words.end(), key_and_value.begin(), key_and_value.end());
+    part.words.append_range(key_and_value);
     part.positions.push_back(split.keys++);
   }
   if (split.parts.size() < 2) return std::nullopt;
@@ -85,7 +85,7 @@ bool IsReplyTo(const SplitCommand& split, std::size_t part, const holdfast::Repl
 
 Reply JoinReplies(const SplitCommand& split, const std::vector<holdfast::Reply>& replies) {
   const auto is_error = [](const holdfast::Reply& reply) { return reply.is_error(); };
-  const auto refused = std::find_if(replies.begin(), replies.end(), is_error);
+  const auto refused = std::ranges::find_if(replies, is_error);
   Reply joined;
   if (refused != replies.end()) {
     const auto errors = std::count_if(refused, replies.end(), is_error);

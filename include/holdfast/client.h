@@ -237,8 +237,8 @@ class Client {
   auto CheckRestart(const RestartCheckOptions& options, CompletionToken&& completion_token) const {
     return Administer<RestartCheck>(std::forward<CompletionToken>(completion_token),
                                     [client = *this, options](auto& /*state*/, auto done) {
-                                      detail::AdminCalls::CheckRestart(client, options,
-                                                                       std::move(done));
+                                      detail::JobCalls::CheckRestart(client, options,
+                                                                     std::move(done));
                                     });
   }
 
@@ -288,7 +288,7 @@ class Client {
   auto ListJobs(CompletionToken&& completion_token) const {
     return Administer<JobList>(
         std::forward<CompletionToken>(completion_token),
-        [](auto& state, auto done) { detail::AdminCalls::ListJobs(state, std::move(done)); });
+        [](auto& state, auto done) { detail::JobCalls::ListJobs(state, std::move(done)); });
   }
 
   // Returns the history of one job. A job that has never run has no runs, which is not an error.
@@ -297,7 +297,7 @@ class Client {
   auto InspectJob(std::string_view name, CompletionToken&& completion_token) const {
     return Administer<JobInspection>(std::forward<CompletionToken>(completion_token),
                                      [name = std::string(name)](auto& state, auto done) {
-                                       detail::AdminCalls::InspectJob(state, name, std::move(done));
+                                       detail::JobCalls::InspectJob(state, name, std::move(done));
                                      });
   }
 
@@ -309,7 +309,7 @@ class Client {
   auto SyncJobs(CompletionToken&& completion_token) const {
     return Administer<JobList>(
         std::forward<CompletionToken>(completion_token),
-        [](auto& state, auto done) { detail::AdminCalls::SyncJobs(state, std::move(done)); });
+        [](auto& state, auto done) { detail::JobCalls::SyncJobs(state, std::move(done)); });
   }
 
   // Pauses a job, so that no host starts it until you call ResumeJob. A run in progress is not
@@ -443,7 +443,7 @@ class Client {
   executor_type get_executor() const;
 
  private:
-  friend struct detail::AdminCalls;
+  friend struct detail::ClientAccess;
 
   explicit Client(std::shared_ptr<detail::ClientHandle> handle) : handle_(std::move(handle)) {}
 
@@ -452,7 +452,7 @@ class Client {
   auto Administer(CompletionToken&& completion_token, Start start) const {
     return detail::Initiate<absl::StatusOr<Result>>(
         std::forward<CompletionToken>(completion_token), get_executor(),
-        [client = *this, start = std::move(start)](detail::AdminCalls::Done<Result> done) {
+        [client = *this, start = std::move(start)](detail::AdminDone<Result> done) {
           start(client.state(), std::move(done));
         });
   }
@@ -463,7 +463,7 @@ class Client {
     return Administer<bool>(
         std::forward<CompletionToken>(completion_token),
         [name = std::string(name), change, by = std::string(by)](auto& state, auto done) {
-          detail::AdminCalls::ChangeJob(state, name, change, by, std::move(done));
+          detail::JobCalls::ChangeJob(state, name, change, by, std::move(done));
         });
   }
 

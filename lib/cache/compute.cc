@@ -178,7 +178,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   }
 
   const detail::ClientState& lock_client() const {
-    return detail::AdminCalls::StateOf(*cache_->locks);
+    return detail::ClientAccess::StateOf(*cache_->locks);
   }
 
   milliseconds LockTtl() const {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/client_access.h"
 #include "lock/client_state.h"
 #include "lock/core/connections/handshake.h"
 #include "lock/core/connections/seats.h"
@@ -19,7 +19,7 @@ namespace {
 
 // Returns the cache's lock client, or else the one whose redis() the cache uses, or null.
 std::shared_ptr<ClientHandle> LockClientOf(const CacheState& cache) {
-  if (cache.locks) return AdminCalls::StateOf(*cache.locks).handle();
+  if (cache.locks) return ClientAccess::StateOf(*cache.locks).handle();
   return RedisHandle::LockClientOf(cache.redis);
 }
 

@@ -6,7 +6,7 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
-#include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/client_access.h"
 #include "holdfast/detail/thrown.h"
 #include "lock/client_state.h"
 #include "redis/core/errors.h"
@@ -82,7 +82,7 @@ void CacheState::LogHiddenError(std::string_view key, const absl::Status& error,
   const std::string text = error.ToString(absl::StatusToStringMode::kWithNoExtraData);
   std::string warning = absl::StrCat(core::Printable(KeyOf(key)), ": ", core::ToAbsl(outcome), ": ",
                                      core::Printable(text, kLongestError));
-  if (locks) AdminCalls::StateOf(*locks).Warn("cache", std::move(warning));
+  if (locks) ClientAccess::StateOf(*locks).Warn("cache", std::move(warning));
 }
 
 Command WithValue(const Command& head, std::string_view value, const Command& tail) {

@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
-#include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/client_access.h"
 #include "holdfast/detail/stoppable.h"
 #include "holdfast/errors.h"
 #include "holdfast/sync/run_once.h"
@@ -151,7 +151,7 @@ void InProcessRun::Withdraw(std::string why, bool failed_start) {
 void InProcessRun::StartRun() {
   started_run_ = {{.planned = attempt_.planned,
                    .began = UnixNow(),
-                   .owner = OwnerTextOf(AdminCalls::StateOf(context_.setup.client).options()),
+                   .owner = OwnerTextOf(ClientAccess::StateOf(context_.setup.client).options()),
                    .fence = lock_->fence(),
                    .overlaps = entry_->options.overlap == Overlap::kAllow,
                    .may_repeat = lock_->may_repeat()},
@@ -226,7 +226,7 @@ void InProcessRun::LogFailure() {
       jobs->options().on_notice(job, text);
     });
   } else {
-    AdminCalls::StateOf(context_.setup.client)
+    ClientAccess::StateOf(context_.setup.client)
         .Warn(kSchedulerLogSource, absl::StrCat(core::Printable(attempt_.job), ": ", text));
   }
 }
@@ -244,7 +244,7 @@ void InProcessRun::EndRun() {
   stop_function_.reset();
   event_.took = std::chrono::steady_clock::now() - began_at_;
   started_run_.run.ended = UnixNow();
-  AdminCalls::SetRunEnd(*lock_, end_);
+  ClientAccess::SetRunEnd(*lock_, end_);
   lock_->Release(net::WeakHandler(strand(), weak_from_this(), &InProcessRun::OnReleased));
 }
 

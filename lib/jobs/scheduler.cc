@@ -29,11 +29,11 @@ class SchedulerState {
   SchedulerState(BlockingClient client, SchedulerOptions options)
       : client_(std::move(client)),
         jobs_(std::make_shared<JobTable>(std::move(options),
-                                         AdminCalls::StateOf(client_).options())) {}
+                                         ClientAccess::StateOf(client_).options())) {}
 
   JobTable& jobs() { return *jobs_; }
   const BlockingClient& client() const { return client_; }
-  absl::Status CheckClientIsOpen() const { return AdminCalls::StateOf(client_).CheckOpen(); }
+  absl::Status CheckClientIsOpen() const { return ClientAccess::StateOf(client_).CheckOpen(); }
 
   absl::Status Run(const std::stop_token& stop) {
     auto run_loop = MakeLoopFunction(/*background=*/nullptr);
@@ -64,7 +64,7 @@ class SchedulerState {
   // Returns the function that runs the scheduler's event loop. All steps that may fail are done
   // here, on the caller's thread, so that Start() can return their errors.
   absl::StatusOr<Background::Function> MakeLoopFunction(const Background* background) {
-    RETURN_IF_ERROR(AdminCalls::StateOf(client_).CheckProcess());
+    RETURN_IF_ERROR(ClientAccess::StateOf(client_).CheckProcess());
     auto ticket = jobs_->BeginRun();
     if (!ticket.ok()) return ticket.status();
     auto io = std::make_unique<asio::io_context>();
@@ -82,7 +82,7 @@ class SchedulerState {
                                  make_worker](const std::stop_token& stop) {
       absl::Status result;
       // Each copy of this executor counts as work, so `io` outlives the posts of other threads.
-      RunJobLoop({AdminCalls::Async(client_), jobs_,
+      RunJobLoop({ClientAccess::Async(client_), jobs_,
                   asio::prefer(io->get_executor(), asio::execution::outstanding_work.tracked),
                   make_worker},
                  {stop}, ticket, [&result](absl::Status end) { result = std::move(end); });
@@ -111,7 +111,7 @@ Scheduler::~Scheduler() {
 absl::Status Scheduler::AddJob(const std::string& job, CronTimes times,
                                detail::StatusCall<JobRun> call, const JobOptions& options) {
   RETURN_IF_ERROR(state_->CheckClientIsOpen());
-  const void* const client = &detail::AdminCalls::StateOf(state_->client());
+  const void* const client = &detail::ClientAccess::StateOf(state_->client());
   auto with_hold = [call = std::move(call), client,
                     has_lock = options.overlap != Overlap::kAllow](const JobRun& run) mutable {
     const detail::ThreadHold hold(
@@ -137,7 +137,7 @@ std::vector<JobStats> Scheduler::GetStats() const { return state_->jobs().GetSta
 
 CoScheduler::CoScheduler(Client client, SchedulerOptions options)
     : parts_{std::move(client), nullptr, std::stop_source()} {
-  const ClientOptions& client_options = detail::AdminCalls::StateOf(parts_.client).options();
+  const ClientOptions& client_options = detail::ClientAccess::StateOf(parts_.client).options();
   parts_.jobs = std::make_shared<detail::JobTable>(std::move(options), client_options);
 }
 
@@ -145,7 +145,7 @@ CoScheduler::~CoScheduler() { parts_.destroyed.request_stop(); }
 
 absl::Status CoScheduler::AddJob(const std::string& job, CronTimes times,
                                  detail::AsyncCall<JobRun> call, const JobOptions& options) {
-  RETURN_IF_ERROR(detail::AdminCalls::StateOf(parts_.client).CheckOpen());
+  RETURN_IF_ERROR(detail::ClientAccess::StateOf(parts_.client).CheckOpen());
   return parts_.jobs->Add(job, std::move(times), std::move(call), options);
 }
 
@@ -156,7 +156,7 @@ std::vector<JobStats> CoScheduler::GetStats() const { return parts_.jobs->GetSta
 void CoScheduler::StartRun(const Parts& parts, const std::stop_token& stop,
                            const std::stop_token& cancelled,
                            detail::Completion<absl::Status> done) {
-  if (absl::Status status = detail::AdminCalls::StateOf(parts.client).CheckProcess();
+  if (absl::Status status = detail::ClientAccess::StateOf(parts.client).CheckProcess();
       !status.ok()) {
     done(std::move(status));
     return;

@@ -69,7 +69,7 @@ SchedulerIo::~SchedulerIo() {
 }
 
 void SchedulerIo::UseClient(Client client) {
-  ClientState& state = AdminCalls::StateOf(client);
+  ClientState& state = ClientAccess::StateOf(client);
   ++connecting_clients_;
   ++last_client_number_;
   auto on_connected = [this, client = std::move(client),
@@ -144,7 +144,7 @@ void SchedulerIo::Advance() {
   is_advance_posted_ = false;
   if (next_client_) {
     if (scheduler_.is_syncing()) return;
-    state_ = &AdminCalls::StateOf(*next_client_);
+    state_ = &ClientAccess::StateOf(*next_client_);
     client_ = std::exchange(next_client_, std::nullopt);
     scheduler_.OnReconnected(state().options().key_prefix, state().options().max_ttl);
   }
@@ -208,7 +208,7 @@ void SchedulerIo::ListJobs(core::JobNamesDone done) {
                  scheduler->Wake();
                });
   };
-  AdminCalls::ListJobs(state(), std::move(on_listed));
+  JobCalls::ListJobs(state(), std::move(on_listed));
 }
 
 // The probe asks each node for a lock. A node that has lost its data refuses, and that makes the

@@ -133,7 +133,7 @@ absl::Status BlockingLock::Finish() {
 absl::StatusOr<BlockingClient> BlockingClient::Create(ClientOptions options) {
   ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start(options.busy_poll));
   ASSIGN_OR_RETURN(auto client, Client::Create(thread->io().get_executor(), std::move(options)));
-  detail::ClientState& state = detail::AdminCalls::StateOf(client);
+  detail::ClientState& state = detail::ClientAccess::StateOf(client);
   if (const auto& connector = state.options().connector) {
     connector->OnClient(state.handle(), /*has_thread=*/true);
   }
@@ -203,9 +203,13 @@ absl::Status BlockingClient::Resize(std::string_view name, int max_holders) cons
       [&](auto handler) { client_->Resize(name, max_holders, std::move(handler)); });
 }
 
-absl::StatusOr<Inspection> BlockingClient::Inspect(std::string_view name) const {
-  return thread_->Await<absl::StatusOr<Inspection>>(
-      [&](auto handler) { client_->Inspect(name, std::move(handler)); });
+const detail::ClientState& detail::ClientAccess::StateOf(const BlockingClient& client) {
+  return client.client_->state();
+}
+
+const Client& detail::ClientAccess::Async(const BlockingClient& client) {
+  client.thread_->Stay();
+  return *client.client_;
 }
 
 absl::StatusOr<std::vector<NodeStatus>> BlockingClient::Nodes() const {

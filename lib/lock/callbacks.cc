@@ -22,26 +22,6 @@
 namespace holdfast {
 namespace {
 
-// The callback's captures are destroyed before this returns.
-template <class Result>
-void CallOnce(absl::AnyInvocable<void(Result) &&>& done, Result result) {
-  if (done) std::exchange(done, nullptr)(std::move(result));
-}
-
-// Calls `start(handler)`, and passes the result that the handler gets to `done`.
-template <class Start>
-void StartWithCallback(detail::IoThread& thread, BlockingLock::Callback done, Start start) {
-  if (thread.loop()->forked()) {
-    CallOnce(done, net::ForkedError());
-    return;
-  }
-  thread.callback_calls()->Begin();
-  start([calls = thread.callback_calls(), done = std::move(done)](absl::Status status) mutable {
-    CallOnce(done, std::move(status));
-    calls->End();
-  });
-}
-
 // Cancels an operation of the loop when the caller requests a stop, or the client is destroyed.
 class AcquireCancellation {
  public:
@@ -104,7 +84,7 @@ class LossWait {
     const bool had_ended = has_ended_.exchange(true);
     if (had_ended) return;
     const std::shared_ptr<LossWait> self = std::move(self_);
-    CallOnce(done_, is_lost ? Loss() : absl::CancelledError(detail::kLossWaitCancelled));
+    detail::CallOnce(done_, is_lost ? Loss() : absl::CancelledError(detail::kLossWaitCancelled));
   }
 
   absl::Status Loss() const {
@@ -158,7 +138,7 @@ void BlockingClient::StartAcquire(Names names, AcquireOptions options, std::stop
   const auto cancellation = std::make_shared<AcquireCancellation>();
   auto on_end = [calls, cancellation, to_result = std::move(to_result),
                  done = std::move(done)](absl::StatusOr<Lock> lock) mutable {
-    CallOnce(done, to_result(std::move(lock)));
+    detail::CallOnce(done, to_result(std::move(lock)));
     calls->End();
   };
 
@@ -168,21 +148,6 @@ void BlockingClient::StartAcquire(Names names, AcquireOptions options, std::stop
   cancellation->Listen(*thread->loop(), cancel, calls->closing());
 }
 
-void detail::AdminCalls::StartSyncJob(const BlockingClient& client, const std::string& name,
-                                      Completion<absl::Status> done) {
-  StartWithCallback(*client.thread_, std::move(done), [&](auto handler) {
-    SyncJob(*client.client_, name, std::nullopt, "", std::move(handler));
-  });
-}
-
-void detail::AdminCalls::StartRecordIfRefused(const BlockingClient& client, const std::string& name,
-                                              const Firing& run, const absl::Status& result,
-                                              Completion<absl::Status> done) {
-  StartWithCallback(*client.thread_, std::move(done), [&](auto handler) {
-    RecordIfRefused(*client.client_, name, run, result, std::move(handler));
-  });
-}
-
 absl::Status BlockingLock::CheckUnexpired() { return lock_->CheckUnexpired(); }
 
 template <class Start>
@@ -190,7 +155,7 @@ void BlockingLock::StartCall(Callback done, Start start) {
   // `done` may destroy this object on another thread before `start` has returned.
   const std::shared_ptr<detail::IoThread> thread = thread_;
   const Lock::Parts parts = lock_->parts_;
-  StartWithCallback(*thread, std::move(done), std::move(start));
+  thread->StartWithCallback(std::move(done), std::move(start));
 }
 
 void BlockingLock::StartExtend(std::chrono::milliseconds ttl, Callback done) {

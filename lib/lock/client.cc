@@ -116,8 +116,10 @@ void Client::Close() const {
   if (handle_->state().CheckProcess().ok()) handle_->state().Close();
 }
 
+detail::ClientState& detail::ClientAccess::StateOf(const Client& client) { return client.state(); }
+
 detail::ClosingWatch::ClosingWatch(const Client& client)
-    : state_(AdminCalls::StateOf(client).weak_from_this()) {}
+    : state_(ClientAccess::StateOf(client).weak_from_this()) {}
 
 bool detail::ClosingWatch::is_closed() const {
   const auto state = state_.lock();

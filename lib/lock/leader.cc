@@ -115,7 +115,7 @@ namespace {
 
 void LogLeaderError(const Client& client, const detail::Candidate& candidate,
                     std::string_view event, const absl::Status& error) {
-  detail::AdminCalls::StateOf(client).Warn(
+  detail::ClientAccess::StateOf(client).Warn(
       detail::kLeaderLogSource,
       absl::StrCat(core::Printable(candidate.name()), ": ", core::ToAbsl(event), ": ",
                    detail::ErrorForLog(error)));
@@ -147,7 +147,7 @@ absl::Status CampaignUntilStopped(const BlockingClient& client, detail::Candidat
     leader_term.reset();
     lock->Release().IgnoreError();
     if (!should_campaign_again || stop.stop_requested()) return result;
-    LogErrorOfLostTerm(detail::AdminCalls::Async(client), candidate, result);
+    LogErrorOfLostTerm(detail::ClientAccess::Async(client), candidate, result);
   }
   return absl::OkStatus();
 }
@@ -162,8 +162,8 @@ absl::Status CampaignInBackground(const BlockingClient& client, detail::Candidat
   absl::Status result = detail::StatusOfCall(detail::CallCatching(campaign, stop), "the function");
   const bool has_obeyed_stop = stop.stop_requested() && absl::IsCancelled(result);
   if (!result.ok() && !has_obeyed_stop) {
-    LogLeaderError(detail::AdminCalls::Async(client), candidate, "this host has left the election",
-                   result);
+    LogLeaderError(detail::ClientAccess::Async(client), candidate,
+                   "this host has left the election", result);
   }
   return result;
 }
@@ -184,7 +184,7 @@ absl::Status Leader::RunElection(detail::StatusCall<Term> function, const std::s
 }
 
 absl::Status Leader::StandInBackground(detail::StatusCall<Term> function) {
-  RETURN_IF_ERROR(detail::AdminCalls::StateOf(client_).CheckProcess());
+  RETURN_IF_ERROR(detail::ClientAccess::StateOf(client_).CheckProcess());
   auto ticket = candidate_->BeginRun();
   if (!ticket.ok()) return ticket.status();
   // The background thread blocks signals. The user's function runs with the caller's signal mask.

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/client_access.h"
 #include "lock/connector.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
@@ -204,7 +204,7 @@ void LockState::SetRunEnd(Lock& lock, core::RunEnd end) {
   state.run_end_ = std::make_unique<core::RunEnd>(std::move(end));
 }
 
-void AdminCalls::SetRunEnd(Lock& lock, core::RunEnd end) {
+void ClientAccess::SetRunEnd(Lock& lock, core::RunEnd end) {
   LockState::SetRunEnd(lock, std::move(end));
 }
 

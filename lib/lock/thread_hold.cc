@@ -54,7 +54,7 @@ bool IsForExclusiveLock(const AcquireOptions& options) {
 
 ThreadHold::ThreadHold(const BlockingClient& client, const BlockingLock& lock,
                        const AcquireOptions& options)
-    : ThreadHold(&AdminCalls::StateOf(client),
+    : ThreadHold(&ClientAccess::StateOf(client),
                  IsForExclusiveLock(options) ? lock.names() : std::span<const std::string>(), &lock,
                  /*held=*/nullptr) {}
 
@@ -79,7 +79,7 @@ ThreadHold::~ThreadHold() {
 }
 
 bool ThreadHold::Exists(const BlockingClient& client, const Names& names) {
-  return Exists(&AdminCalls::StateOf(client), names.list());
+  return Exists(&ClientAccess::StateOf(client), names.list());
 }
 
 bool ThreadHold::Exists(const void* client, std::span<const std::string> names) {

@@ -4,11 +4,19 @@
 
 #include <cstdint>
 #include <stop_token>
+#include <utility>
 
+#include "absl/functional/any_invocable.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "net/io_loop.h"
 
 namespace holdfast::detail {
+
+// Calls `done`, if it is set. The callback's captures are destroyed before this returns.
+template <class Result>
+void CallOnce(absl::AnyInvocable<void(Result) &&>& done, Result result) {
+  if (done) std::exchange(done, nullptr)(std::move(result));
+}
 
 // Counts the calls whose callbacks have not returned yet, so that the client's destructor can wait
 // for them. The calls must not own the client or its thread, or that destructor would return early.

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "net/call_scope.h"
 #include "net/callback_calls.h"
+#include "net/fork.h"
 #include "net/io_loop.h"
 
 namespace holdfast::detail {
@@ -79,6 +80,20 @@ class IoThread : public std::enable_shared_from_this<IoThread> {
     loop_->AwaitAnswer(waiting.call, kind, [&run] { run(); });
     if (loop_->forked()) return Failed<Result>(CheckCaller());
     return *std::move(waiting.result);
+  }
+
+  // Calls `start(handler)`, and passes the result that the handler gets to `done`.
+  template <class Start>
+  void StartWithCallback(absl::AnyInvocable<void(absl::Status) &&> done, Start start) {
+    if (loop_->forked()) {
+      CallOnce(done, net::ForkedError());
+      return;
+    }
+    callback_calls_->Begin();
+    start([calls = callback_calls_, done = std::move(done)](absl::Status status) mutable {
+      CallOnce(done, std::move(status));
+      calls->End();
+    });
   }
 
  private:

@@ -26,12 +26,6 @@ inline constexpr bool kIsPlainAwaitable = false;
 template <class Value>
 inline constexpr bool kIsPlainAwaitable<asio::awaitable<Value>> = true;
 
-// gcc warns that the frame of this coroutine refers to the user's lambda, which has no linkage.
-#pragma GCC diagnostic push
-#ifndef __clang__
-#pragma GCC diagnostic ignored "-Wsubobject-linkage"
-#endif
-
 template <class Function, class Argument>
 asio::awaitable<absl::Status> AwaitStatus(Function& function, const Argument& argument) {
   using Returned = std::remove_cvref_t<ReturnedBy<Function, Argument>>;
@@ -54,8 +48,6 @@ asio::awaitable<absl::Status> AwaitStatus(Function& function, const Argument& ar
   }
   co_return absl::OkStatus();
 }
-
-#pragma GCC diagnostic pop
 
 // The coroutine is cancelled when the stop() of its argument fires.
 template <class Argument, class Function>

@@ -262,7 +262,7 @@ struct Awaiting<BoostClient> {
     return boost_asio::Initiate<absl::Status>(
         boost::asio::use_awaitable, client.executor_,
         [blocking = client.client_, job](const std::stop_token&, auto done) {
-          AdminCalls::StartSyncJob(blocking, job, std::move(done));
+          JobCalls::StartSyncJob(blocking, job, std::move(done));
         });
   }
   static Awaitable<absl::Status> RecordIfRefused(const BoostClient& client, const std::string& job,
@@ -270,7 +270,7 @@ struct Awaiting<BoostClient> {
     return boost_asio::Initiate<absl::Status>(
         boost::asio::use_awaitable, client.executor_,
         [blocking = client.client_, job, run, result](const std::stop_token&, auto done) {
-          AdminCalls::StartRecordIfRefused(blocking, job, run, result, std::move(done));
+          JobCalls::StartRecordIfRefused(blocking, job, run, result, std::move(done));
         });
   }
 };

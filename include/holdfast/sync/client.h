@@ -399,6 +399,8 @@ class BlockingClient {
  private:
   friend class BlockingCache;
   friend struct detail::AdminCalls;
+  friend struct detail::ClientAccess;
+  friend struct detail::JobCalls;
 
   BlockingClient(std::shared_ptr<detail::IoThread> thread, std::shared_ptr<const Client> client)
       : thread_(std::move(thread)), client_(std::move(client)) {}

@@ -125,7 +125,7 @@ inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
 template <class Function>
 auto RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions options,
              Function&& function, std::stop_token cancel = {}) {
-  detail::AdminCalls::SyncJob(client, job);
+  detail::JobCalls::SyncJob(client, job);
   detail::KeptFunction<Function> callable = std::forward<Function>(function);
   const auto call = [&callable](const Held& held) -> decltype(auto) {
     return detail::CallOnce(callable, held);
@@ -134,8 +134,8 @@ auto RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions 
       client, detail::ToAcquire(options), {Names(job)}, call};
   auto result = detail::CallUnderLock(run, cancel);
   if (result.ok()) return result;
-  return decltype(result)(detail::AdminCalls::RecordIfRefused(
-      client, job, detail::ToFiring(options), detail::StatusOf(result)));
+  return decltype(result)(detail::JobCalls::RecordIfRefused(client, job, detail::ToFiring(options),
+                                                            detail::StatusOf(result)));
 }
 
 // Does not compile, because only the scheduled time tells the hosts which calls are the same run.

@@ -67,7 +67,7 @@ void AcquireCalls::RestoreJobRecordAndSend(const CallPtr& call) {
     asio::post(executor, [this, call] { Send(call); });
   };
   const std::string& job = call->request.names.list().front();
-  detail::AdminCalls::SyncJob(*client_, job, std::nullopt, "", std::move(then_send));
+  detail::JobCalls::SyncJob(*client_, job, std::nullopt, "", std::move(then_send));
 }
 
 void AcquireCalls::Send(const CallPtr& call) {
@@ -121,8 +121,7 @@ void AcquireCalls::RecordRefusalAndFail(const CallPtr& call, absl::Status failur
     asio::post(executor, [this, call, status = std::move(status)] { Fail(*call, status); });
   };
   const std::string& job = call->request.names.list().front();
-  detail::AdminCalls::RecordIfRefused(*client_, job, *run, std::move(failure),
-                                      std::move(then_fail));
+  detail::JobCalls::RecordIfRefused(*client_, job, *run, std::move(failure), std::move(then_fail));
 }
 
 // --- Results ------------------------------------------------------------------------------------

@@ -6,7 +6,7 @@
 
 #include "base/status.h"
 #include "bindings/c/errors.h"
-#include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/client_access.h"
 #include "lock/client_state.h"
 #include "lock/core/run_outcome.h"
 
@@ -46,7 +46,7 @@ absl::Status NativeClient::Open(Config config, bool asks_password) {
   // The loop is running already, and only its handlers may use these objects.
   const auto open_in_loop = [this, &thread](auto done) {
     acquire_calls_.Open(*client_, thread->io());
-    done(detail::AdminCalls::StateOf(*client_).NewSocketsDescriptor());
+    done(detail::ClientAccess::StateOf(*client_).NewSocketsDescriptor());
   };
   ASSIGN_OR_RETURN(auto sockets, thread_->Await<absl::StatusOr<net::UniqueFd>>(open_in_loop));
   sockets_ = std::make_shared<const MarkedFd>(std::move(sockets));
@@ -127,7 +127,7 @@ absl::Status NativeClient::CheckTakeover(const Names& names, std::string_view to
   if (!is_open()) return ClosedError();
   AcquireOptions acquire = options.acquire;
   acquire.owner = options.owner;
-  return detail::AdminCalls::StateOf(*client_)
+  return detail::ClientAccess::StateOf(*client_)
       .GroupForTakeover(names.list(), token, acquire)
       .status();
 }
@@ -167,8 +167,8 @@ absl::Status NativeClient::End(holdfast_lock number, detail::LockEnd end, const 
     CancelLocked(number);  // The call may still wait for its lock.
     return NotHeldError(number);
   }
-  detail::AdminCalls::SetRunEnd(removed->lock,
-                                {.result = outcome == nullptr ? "" : outcome, .is_from_c = true});
+  detail::ClientAccess::SetRunEnd(removed->lock,
+                                  {.result = outcome == nullptr ? "" : outcome, .is_from_c = true});
   receiver.Begin(loop(), Kind::kRelease);
   std::shared_ptr<const LockTable::Ending> ending;
   if (removed->lock.kept()) {

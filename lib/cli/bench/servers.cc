@@ -13,7 +13,7 @@
 #include "base/status.h"
 #include "holdfast/client.h"
 #include "holdfast/command.h"
-#include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/client_access.h"
 #include "holdfast/errors.h"
 #include "holdfast/reply.h"
 #include "holdfast/sync/redis.h"
@@ -121,7 +121,7 @@ std::vector<NodeFacts> AskFacts(const AdminClient& admin,
 std::map<std::string, std::string> AskUnresponsiveNodes(
     const AdminClient& admin, const std::function<bool()>& is_interrupted) {
   constexpr std::chrono::milliseconds kLookInterval{50};
-  auto votes = detail::AdminCalls::Async(admin.client).Probe(asio::use_future);
+  auto votes = detail::ClientAccess::Async(admin.client).Probe(asio::use_future);
   while (votes.wait_for(kLookInterval) != std::future_status::ready) {
     if (is_interrupted()) return {};
   }

@@ -11,7 +11,7 @@ namespace holdfast::cli {
 namespace {
 
 // The keywords and builtins of sh, dash, ash and bash.
-constexpr char kWordsOfShells[] =
+constexpr std::string_view kWordsOfShells =
     " . alias bg bind break builtin caller case cd chdir command compgen complete compopt continue "
     "coproc declare dirs disown do done echo elif else enable esac eval exec exit export false fc "
     "fg fi for function getopts hash help history if in jobs kill let local logout mapfile popd "

@@ -14,7 +14,7 @@
 #include "asio/steady_timer.hpp"
 #include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
-#include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/client_access.h"
 #include "lock/core/limits.h"
 #include "lock/core/revocation.h"
 
@@ -81,7 +81,7 @@ void HeldRun::Release(RunResult& result) {
   // The supervisor has judged all other losses, because it knows when the command has ended.
   const bool counts_loss = may_reveal_loss && policy_.on_lost != OnLost::kIgnore;
   if (result.outcome.empty()) lock_.NotRun();
-  detail::AdminCalls::SetRunEnd(
+  detail::ClientAccess::SetRunEnd(
       lock_, {.result = result.outcome,
               .loss_replaces =
                   counts_loss ? core::LossReplaces::kAnyResult : core::LossReplaces::kNothing});

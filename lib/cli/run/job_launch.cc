@@ -11,6 +11,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
@@ -107,9 +108,9 @@ std::vector<std::vector<std::string>> NeededCommands(const ChildPlan& plan) {
   const std::string outline = OutlineOf(line);
   std::vector<std::vector<std::string>> commands;
   for (const absl::string_view part : absl::StrSplit(outline, "&&")) {
-    if (part.find_first_of(";&\n") != part.npos || part.contains("||")) return {};
+    if (part.find_first_of(";&\n") != part.npos || absl::StrContains(part, "||")) return {};
     std::vector<std::string>& words = commands.emplace_back();
-    if (part.contains('|')) continue;
+    if (absl::StrContains(part, '|')) continue;
     for (const auto word : absl::StrSplit(part, absl::ByAnyChar(" \t"), absl::SkipEmpty())) {
       words.push_back(ExpandWord(line.substr(word.data() - outline.data(), word.size()), plan));
     }

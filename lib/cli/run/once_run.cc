@@ -184,14 +184,14 @@ void OnceRun::Record() {
 void OnceRun::Sync(const std::optional<JobRecord::Run>& ended) {
   if (run_.names.size() > 1) return;  // The acquire refuses that.
   const auto sync = [&](auto done) {
-    detail::AdminCalls::SyncJob(context_.client(), name(), ended, started_.nonce, done);
+    detail::JobCalls::SyncJob(context_.client(), name(), ended, started_.nonce, done);
   };
   context_.Await(sync).IgnoreError();
 }
 
 absl::Status OnceRun::RecordIfRefused(const absl::Status& failure) {
   const auto record = [&](auto done) {
-    detail::AdminCalls::RecordIfRefused(context_.client(), name(), *options_.firing, failure, done);
+    detail::JobCalls::RecordIfRefused(context_.client(), name(), *options_.firing, failure, done);
   };
   return context_.Await(record);
 }

@@ -53,7 +53,7 @@ class JobSyncer final : public JobOperation {
  public:
   static absl::StatusOr<std::shared_ptr<JobSyncer>> Create(const Client& client,
                                                            const std::string& name) {
-    detail::ClientState& state = detail::AdminCalls::StateOf(client);
+    detail::ClientState& state = detail::ClientAccess::StateOf(client);
     RETURN_IF_ERROR(core::CheckName(name));
     RETURN_IF_ERROR(state.CheckWritable());
     return std::make_shared<JobSyncer>(state, name);
@@ -73,34 +73,11 @@ class JobSyncer final : public JobOperation {
   core::JobState record_;
 };
 
-// Finds out for how long some voting node, in any group, still refuses runs.
-class RefusalReader final : public JobOperation {
- public:
-  RefusalReader(detail::ClientState& client, detail::AdminCalls::Done<core::milliseconds> done)
-      : JobOperation(client), done_(std::move(done)) {}
-
-  void Read(int group) {
-    if (group == client().group_count()) {
-      done_(longest_);
-      return;
-    }
-    // A node refuses the same times for all jobs, so any name shows them.
-    Send(group, core::ReadJobQuery(LockKeyOf("any")), [this, group](core::QueryResult result) {
-      longest_ = std::max(longest_, core::JobNodes(result).TimeUntilAllAcceptRuns());
-      Read(group + 1);
-    });
-  }
-
- private:
-  detail::AdminCalls::Done<core::milliseconds> done_;
-  core::milliseconds longest_{0};
-};
-
 // Reads the records of several jobs. With `syncs`, it first syncs each job: it merges the nodes'
 // copies of the record, and writes the result back to the nodes that differ.
 class JobReader final : public JobOperation {
  public:
-  JobReader(detail::ClientState& client, bool syncs, detail::AdminCalls::Done<JobList> done)
+  JobReader(detail::ClientState& client, bool syncs, detail::AdminDone<JobList> done)
       : JobOperation(client), syncs_first_(syncs), done_(std::move(done)) {}
 
   // Scans the nodes for the names of all jobs, and then reads these jobs.
@@ -154,7 +131,7 @@ class JobReader final : public JobOperation {
   }
 
   const bool syncs_first_;
-  detail::AdminCalls::Done<JobList> done_;
+  detail::AdminDone<JobList> done_;
   core::Heartbeats heartbeats_;
   std::vector<JobRecord> jobs_;
   // How many of `jobs_` have been requested, and how many of these have been read.
@@ -177,7 +154,7 @@ absl::Status UnconfirmedChangeError(const std::string& name, const JobOperation&
 }
 
 void ReadNamedJobs(detail::ClientState& client, std::set<std::string> names,
-                   detail::AdminCalls::Done<JobList> done) {
+                   detail::AdminDone<JobList> done) {
   if (absl::Status status = client.CheckOpen(); !status.ok()) {
     done(std::move(status));
     return;
@@ -190,8 +167,8 @@ void ReadNamedJobs(detail::ClientState& client, std::set<std::string> names,
 
 }  // namespace
 
-void ListJobNames(const Client& client, detail::AdminCalls::Done<std::set<std::string>> done) {
-  detail::ClientState& state = detail::AdminCalls::StateOf(client);
+void ListJobNames(const Client& client, detail::AdminDone<std::set<std::string>> done) {
+  detail::ClientState& state = detail::ClientAccess::StateOf(client);
   if (absl::Status status = state.CheckOpen(); !status.ok()) {
     done(std::move(status));
     return;
@@ -206,18 +183,15 @@ void ListJobNames(const Client& client, detail::AdminCalls::Done<std::set<std::s
   });
 }
 
-void ReadJobs(const Client& client, std::set<std::string> names,
-              detail::AdminCalls::Done<JobList> done) {
-  ReadNamedJobs(detail::AdminCalls::StateOf(client), std::move(names), std::move(done));
+void ReadJobs(const Client& client, std::set<std::string> names, detail::AdminDone<JobList> done) {
+  ReadNamedJobs(detail::ClientAccess::StateOf(client), std::move(names), std::move(done));
 }
 
 }  // namespace holdfast::admin
 
 namespace holdfast::detail {
 
-ClientState& AdminCalls::StateOf(const Client& client) { return client.state(); }
-
-void AdminCalls::ListJobs(ClientState& client, Done<JobList> done) {
+void JobCalls::ListJobs(ClientState& client, AdminDone<JobList> done) {
   if (absl::Status status = client.CheckOpen(); !status.ok()) {
     done(std::move(status));
     return;
@@ -225,7 +199,7 @@ void AdminCalls::ListJobs(ClientState& client, Done<JobList> done) {
   std::make_shared<admin::JobReader>(client, /*syncs=*/false, std::move(done))->ReadAll();
 }
 
-void AdminCalls::SyncJobs(ClientState& client, Done<JobList> done) {
+void JobCalls::SyncJobs(ClientState& client, AdminDone<JobList> done) {
   if (absl::Status status = client.CheckWritable(); !status.ok()) {
     done(std::move(status));
     return;
@@ -233,17 +207,8 @@ void AdminCalls::SyncJobs(ClientState& client, Done<JobList> done) {
   std::make_shared<admin::JobReader>(client, /*syncs=*/true, std::move(done))->ReadAll();
 }
 
-void AdminCalls::TimeUntilNodesAcceptRuns(ClientState& client,
-                                          Done<std::chrono::milliseconds> done) {
-  if (absl::Status status = client.CheckOpen(); !status.ok()) {
-    done(std::move(status));
-    return;
-  }
-  std::make_shared<admin::RefusalReader>(client, std::move(done))->Read(/*group=*/0);
-}
-
-void AdminCalls::InspectJob(ClientState& client, const std::string& name,
-                            Done<JobInspection> done) {
+void JobCalls::InspectJob(ClientState& client, const std::string& name,
+                          AdminDone<JobInspection> done) {
   if (absl::Status status = core::CheckName(name); !status.ok()) {
     done(std::move(status));
     return;
@@ -258,9 +223,9 @@ void AdminCalls::InspectJob(ClientState& client, const std::string& name,
       });
 }
 
-void AdminCalls::SyncJob(const Client& client, const std::string& name,
-                         const std::optional<JobRecord::Run>& ran, const std::string& token,
-                         Completion<absl::Status> done) {
+void JobCalls::SyncJob(const Client& client, const std::string& name,
+                       const std::optional<JobRecord::Run>& ran, const std::string& token,
+                       Completion<absl::Status> done) {
   const auto created = admin::JobSyncer::Create(client, name);
   if (!created.ok()) {
     done(created.status());
@@ -283,8 +248,8 @@ void AdminCalls::SyncJob(const Client& client, const std::string& name,
       });
 }
 
-void AdminCalls::RecordIfRefused(const Client& client, const std::string& name, const Firing& run,
-                                 absl::Status result, Completion<absl::Status> done) {
+void JobCalls::RecordIfRefused(const Client& client, const std::string& name, const Firing& run,
+                               absl::Status result, Completion<absl::Status> done) {
   if (!core::IsRefusal(result)) {
     done(std::move(result));
     return;
@@ -309,8 +274,8 @@ void AdminCalls::RecordIfRefused(const Client& client, const std::string& name, 
   });
 }
 
-void AdminCalls::ChangeJob(ClientState& client, const std::string& name, JobChange change,
-                           const std::string& by, Done<bool> done) {
+void JobCalls::ChangeJob(ClientState& client, const std::string& name, JobChange change,
+                         const std::string& by, AdminDone<bool> done) {
   absl::Status status = core::CheckName(name);
   if (status.ok() && by.contains('\n')) {
     status = absl::InvalidArgumentError("the name of who changes a job must be one line");

@@ -10,11 +10,10 @@
 
 namespace holdfast::admin {
 
-void ListJobNames(const Client& client, detail::AdminCalls::Done<std::set<std::string>> done);
+void ListJobNames(const Client& client, detail::AdminDone<std::set<std::string>> done);
 
 // A name that the nodes do not know gets an empty record.
-void ReadJobs(const Client& client, std::set<std::string> names,
-              detail::AdminCalls::Done<JobList> done);
+void ReadJobs(const Client& client, std::set<std::string> names, detail::AdminDone<JobList> done);
 
 }  // namespace holdfast::admin
 

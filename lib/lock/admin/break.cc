@@ -106,7 +106,7 @@ class Breaker final : public Operation {
   Breaker(detail::ClientState& client, const std::string& name)
       : Operation(client), group_(client.GroupOf(name)), found_{name} {}
 
-  void MakePlan(detail::AdminCalls::Done<BreakPlan> done) {
+  void MakePlan(detail::AdminDone<BreakPlan> done) {
     ReadLock(kBeforeAllNonces, [this,
                                 done = std::move(done)](absl::StatusOr<LockVerdict> lock) mutable {
       if (!lock.ok()) {
@@ -126,7 +126,7 @@ class Breaker final : public Operation {
     });
   }
 
-  void Remove(const detail::BreakTargets& plan, detail::AdminCalls::Done<BreakResult> done) {
+  void Remove(const detail::BreakTargets& plan, detail::AdminDone<BreakResult> done) {
     plan_ = plan;
     done_ = std::move(done);
     if (!plan_.was_held) {
@@ -330,7 +330,7 @@ class Breaker final : public Operation {
   std::vector<std::string> attempts_;
   // Those of `attempts_` that wait in a node's queue, and so may still be handed the lock.
   std::set<std::string> queued_attempts_;
-  detail::AdminCalls::Done<BreakResult> done_;
+  detail::AdminDone<BreakResult> done_;
   std::size_t pending_removals_ = 0;
   int removal_rounds_ = 0;
   absl::Status error_;  // The error of the last release that failed.
@@ -341,7 +341,8 @@ class Breaker final : public Operation {
 
 namespace holdfast::detail {
 
-void AdminCalls::PrepareBreak(ClientState& client, const std::string& name, Done<BreakPlan> done) {
+void AdminCalls::PrepareBreak(ClientState& client, const std::string& name,
+                              AdminDone<BreakPlan> done) {
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = client.CheckOpen();
   if (!status.ok()) {
@@ -351,7 +352,7 @@ void AdminCalls::PrepareBreak(ClientState& client, const std::string& name, Done
   std::make_shared<admin::Breaker>(client, name)->MakePlan(std::move(done));
 }
 
-void AdminCalls::Break(ClientState& client, const BreakPlan& plan, Done<BreakResult> done) {
+void AdminCalls::Break(ClientState& client, const BreakPlan& plan, AdminDone<BreakResult> done) {
   if (!plan.targets) {
     done(absl::InvalidArgumentError("Break needs a plan from PrepareBreak"));
     return;

@@ -127,7 +127,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     // An empty server stores the list of its first client. A mistyped list would block the right
     // one.
     if (core::CountListedVoters(settings_) > 1) {
-      detail::AdminCalls::StateOf(*client_).RunInAllGroups(
+      detail::ClientAccess::StateOf(*client_).RunInAllGroups(
           [](core::Engine& engine, core::TimePoint) { engine.WaitForQuorumOfMasters(); });
     }
     ReadNodes();
@@ -189,7 +189,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   // Acquires one test lock in each group of nodes. The waiting is left to Acquire(), which fails
   // early if it can never succeed.
   void AcquireTestLocks() {
-    const detail::ClientState& state = detail::AdminCalls::StateOf(*client_);
+    const detail::ClientState& state = detail::ClientAccess::StateOf(*client_);
     // A lock's name determines its group, so names are drawn at random until each group has one.
     while (std::ssize(test_names_) < state.group_count()) {
       std::string name = absl::StrCat("holdfast-probe:", net::RandomNumber());

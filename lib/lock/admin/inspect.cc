@@ -120,7 +120,7 @@ Inspection InspectionOf(const std::string& name, const core::QueryResult& result
 
 namespace holdfast::detail {
 
-void AdminCalls::Inspect(ClientState& client, const std::string& name, Done<Inspection> done) {
+void AdminCalls::Inspect(ClientState& client, const std::string& name, AdminDone<Inspection> done) {
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = client.CheckOpen();
   if (!status.ok()) {

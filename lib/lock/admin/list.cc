@@ -196,7 +196,7 @@ class Lister final : public Operation {
 // been overlooked, a second Lister searches all names for it.
 class NamingLister final : public Operation {
  public:
-  using Done = detail::AdminCalls::Done<LockPage>;
+  using Done = detail::AdminDone<LockPage>;
 
   NamingLister(detail::ClientState& client, const std::string& pattern,
                std::optional<std::chrono::milliseconds> limit)
@@ -279,7 +279,8 @@ struct LockListing {
   std::shared_ptr<admin::NamingLister> lister = {};  // Created by the first call of ListLocks().
 };
 
-void AdminCalls::ListLocks(ClientState& client, const LockCursor& cursor, Done<LockPage> done) {
+void AdminCalls::ListLocks(ClientState& client, const LockCursor& cursor,
+                           AdminDone<LockPage> done) {
   if (absl::Status status = client.CheckOpen(); !status.ok()) {
     done(std::move(status));
     return;

@@ -80,7 +80,7 @@ std::optional<wire::Replies> JoinedReplies::Next(const wire::Request& request) {
   if (was_aborted() && std::ranges::none_of(queued, core::IsRedirect)) return std::nullopt;
   if (!IsTransaction(request)) return wire::Replies{was_executed() ? exec[first] : queued.front()};
   wire::Replies replies = {replies_.front()};
-  replies.append_range(queued);
+  replies.insert(replies.end(), queued.begin(), queued.end());
   replies.push_back(was_executed() ? detail::ReplyAccess::Slice(exec, first, count) : exec);
   return replies;
 }

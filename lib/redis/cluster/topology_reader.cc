@@ -1,6 +1,7 @@
 #include "redis/cluster/topology_reader.h"
 
 #include <algorithm>
+#include <ranges>
 #include <asio/post.hpp>
 #include <iterator>
 #include <string>
@@ -216,9 +217,8 @@ void TopologyReader::Answer(const absl::Status& result,
                             absl::FunctionRef<bool(const Question&)> is_answered) {
   const auto answered = std::ranges::stable_partition(
       questions_, [&](const Question& question) { return !is_answered(question); });
-  std::vector<Question> taken(std::make_move_iterator(answered),
-                              std::make_move_iterator(questions_.end()));
-  questions_.erase(answered, questions_.end());
+  auto taken = answered | std::views::as_rvalue | std::ranges::to<std::vector>();
+  questions_.erase(answered.begin(), questions_.end());
   for (Question& question : taken) question.done(result);
 }
 

@@ -1,6 +1,6 @@
 // A job that a scheduler accepts does run, also after an update of its time zone.
 #include "holdfast/co_scheduler.h"
-#include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/client_access.h"
 #include "holdfast/sync.h"
 #include "server/lock/async_runs.h"
 #include "support/zone_directory.h"
@@ -20,7 +20,7 @@ class AddedJobsTest : public ::testing::Test {
     EXPECT_THAT(Scheduler(client).Add("job", times, function, options),
                 StatusIs(code, HasSubstr(text)));
     EXPECT_THAT(
-        CoScheduler(detail::AdminCalls::Async(client)).Add("job", times, coroutine, options),
+        CoScheduler(detail::ClientAccess::Async(client)).Add("job", times, coroutine, options),
         StatusIs(code, HasSubstr(text)));
   }
 

@@ -23,8 +23,10 @@
 #include "absl/hash/hash.h"
 #include "absl/strings/str_cat.h"
 #include "holdfast/client.h"
+#include "jobs/core/job_sync.h"
 #include "lock/admin/leftovers.h"
 #include "lock/admin/lock_verdict.h"
+#include "lock/admin/operation.h"
 #include "lock/admin/probed_nodes.h"
 #include "lock/client_state.h"
 #include "lock/core/limits.h"
@@ -60,11 +62,34 @@ std::string ObstacleAmongLocks(const RestartCheck& check) {
   return "keys without a quorum would block their names while another server is down";
 }
 
+// Finds out for how long some voting node, in any group, still refuses runs.
+class RefusalReader final : public Operation {
+ public:
+  RefusalReader(detail::ClientState& client, detail::AdminDone<core::milliseconds> done)
+      : Operation(client), done_(std::move(done)) {}
+
+  void Read(int group) {
+    if (group == client().group_count()) {
+      done_(longest_);
+      return;
+    }
+    // A node refuses the same times for all jobs, so any name shows them.
+    Send(group, core::ReadJobQuery(key_prefix() + "any"), [this, group](core::QueryResult result) {
+      longest_ = std::max(longest_, core::JobNodes(result).TimeUntilAllAcceptRuns());
+      Read(group + 1);
+    });
+  }
+
+ private:
+  detail::AdminDone<core::milliseconds> done_;
+  core::milliseconds longest_{0};
+};
+
 // Carries out one check. Its asynchronous steps run in sequence, and each keeps the object alive.
 class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
  public:
   RestartChecker(Client client, const detail::ClientState& state,
-                 const RestartCheckOptions& options, detail::AdminCalls::Done<RestartCheck> done)
+                 const RestartCheckOptions& options, detail::AdminDone<RestartCheck> done)
       : client_(std::move(client)),
         state_(state),
         settings_(state.options()),
@@ -144,8 +169,14 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
       Finish(State::kNodes, "stopping another server would leave no quorum");
       return;
     }
-    detail::AdminCalls::TimeUntilNodesAcceptRuns(detail::AdminCalls::StateOf(client_),
-                                                 Then(&RestartChecker::StartListingAfter));
+    detail::ClientState& state = detail::ClientAccess::StateOf(client_);
+    detail::AdminDone<core::milliseconds> list_afterwards =
+        Then(&RestartChecker::StartListingAfter);
+    if (absl::Status status = state.CheckOpen(); !status.ok()) {
+      list_afterwards(std::move(status));
+      return;
+    }
+    std::make_shared<RefusalReader>(state, std::move(list_afterwards))->Read(/*group=*/0);
   }
 
   void StartListingAfter(std::chrono::milliseconds pause) {
@@ -284,7 +315,7 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
   const detail::ClientState& state_;
   const ClientOptions& settings_;
   const RestartCheckOptions options_;
-  detail::AdminCalls::Done<RestartCheck> done_;
+  detail::AdminDone<RestartCheck> done_;
   asio::steady_timer timer_{client_.get_executor()};
   RestartCheck check_;
   std::vector<NodeVote> votes_;
@@ -304,9 +335,10 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
 
 namespace holdfast::detail {
 
-void AdminCalls::CheckRestart(const Client& client, const RestartCheckOptions& options,
-                              Done<RestartCheck> done) {
-  std::make_shared<admin::RestartChecker>(client, client.state(), options, std::move(done))
+void JobCalls::CheckRestart(const Client& client, const RestartCheckOptions& options,
+                            AdminDone<RestartCheck> done) {
+  std::make_shared<admin::RestartChecker>(client, ClientAccess::StateOf(client), options,
+                                          std::move(done))
       ->Start();
 }
 

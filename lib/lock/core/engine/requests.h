@@ -1,50 +1,15 @@
-// The kinds of requests that the engine sends to the nodes: one table of their properties, and the
-// functions that write the arguments of their scripts. Similar requests can be joined, which means
-// that they share one script call.
+// The table of the kinds of requests that the engine sends to the nodes: how each is sent, parsed
+// and repeated. Similar requests can be joined, which means that they share one script call.
 // To add a kind, see docs/internals/architecture.md, A new kind of request.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_REQUESTS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_REQUESTS_H_
 
 #include <cstdint>
-#include <span>
 
 #include "lock/core/engine/answers.h"
-#include "lock/core/engine/records.h"
-#include "lock/core/nodes/node_table.h"
-#include "redis/core/script_call.h"
+#include "lock/core/engine/arguments.h"
 
 namespace holdfast::core {
-
-// What a request asks the nodes to do. The rows of kRequestTraits have the same order.
-enum class RequestKind : std::uint8_t {
-  kAcquire,
-  kWait,             // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
-  kFinalise,         // Raises the nodes' fencing counters to the holder's fencing token.
-  kSetOwner,         // Replaces the client's owner in the keys by that of one call.
-  kKeep,             // Extends a new lock by its `keep_for`.
-  kCheckSurvival,    // Reads what would preserve a kept lock if the server crashed.
-  kCheckRun,         // Checks whether somebody has started a job's scheduled run.
-  kRecordRun,        // Records the start of a run, so that nobody else starts it.
-  kEndRun,           // Adds the outcome of a run to its record.
-  kMovePermit,       // Renumbers a semaphore's permit to the number that a quorum has granted.
-  kBlockReaders,     // Blocks new readers and permits, for a writer that has no queue entry.
-  kRefreshPresence,  // Shows the nodes that a waiting client is still alive.
-  kExtend,
-  kRepair,  // Puts the keys of a held lock on nodes that lack them.
-  kRelease,
-  kFinish,   // Lets a kept lock expire at its kept time, instead of releasing it.
-  kDequeue,  // Removes the queue entries of a lock that the caller gives up without a release.
-  kResize,   // Sets the number of permits of a semaphore.
-  kQuery,    // Runs any script, for Engine::Run().
-};
-
-// While a lock has a queue, clients that poll would never find it free. So once in each interval of
-// kPausePeriodUs, a release may pause the queue, and leave the lock free for kPollerPause.
-inline constexpr milliseconds kPollerPause{300};
-inline constexpr std::int64_t kPausePeriodUs = 9'000'000;
-
-// The requests that are sent together in one script call.
-using RoundsInCall = std::span<const Round* const>;
 
 // How a request is sent: its script, and the function that writes its keys and arguments.
 struct ScriptEncoder {
@@ -76,8 +41,8 @@ struct RequestTraits {
   enum Decider : std::uint8_t { kNobody, kAcquirer, kExtensions, kReleases, kQueries };
 
   RequestKind kind;
-  const ScriptEncoder& encoder;         // The script for exclusive locks.
-  const ScriptEncoder& shared_encoder;  // The script for read locks and permits.
+  ScriptEncoder encoder;
+  const ScriptEncoder* shared_encoder = nullptr;  // For read locks and permits, if it differs.
   Answer (*parse)(const Round& round, ReplyView reply);
   Decider decider;  // The part of the engine that acts on the nodes' votes.
   Recipients recipients;
@@ -93,8 +58,6 @@ extern const RequestTraits kRequestTraits[];
 inline const RequestTraits& TraitsOf(const Round& round) {
   return kRequestTraits[static_cast<int>(round.kind())];
 }
-
-inline bool IsRelease(const Round& round) { return round.kind() == RequestKind::kRelease; }
 
 // Whether the request can give a node a key or a queue entry that it did not have.
 inline bool CreatesKeys(const Round& round) {
@@ -112,11 +75,6 @@ inline const Script& ScriptToSend(const ScriptEncoder& encoder, const Round& rou
 bool AlwaysNeedsWrapper(const Round* round);
 // Whether the round's request may share a script call with others.
 bool MayBeJoined(const Round& round);
-
-// For a request with a ttl, writes the two arguments that differ between nodes, in place of any
-// written before. One is the deadline by the node's clock. The other lets the node verify this
-// client: the node's pass (its token for granting locks), or the ID of the client's configuration.
-void WriteNodeArguments(const Round& round, const Recipient& to, ScriptCall& call);
 
 }  // namespace holdfast::core
 

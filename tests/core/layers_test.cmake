@@ -52,7 +52,7 @@ set(most_floors 14)
 # The parts of the engine, from the bottom up. Each may include only those before it, and no
 # other file may include any of them but the engine itself.
 set(parts answers arguments requests outbox confirmations rounds leases extensions repairs releases queries run_records
-  permits polling wait_queue queue_request_limiter kept_locks survival_check acquirer takeovers engine)
+  permits polling wait_queue retries queue_request_limiter kept_locks survival_check acquirer takeovers engine)
 
 # The parts without I/O, and what no line of them may match.
 set(pure base metrics redis/core redis/core/cluster ${below_lock_core} lock/core

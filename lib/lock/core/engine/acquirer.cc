@@ -11,13 +11,6 @@
 namespace holdfast::core {
 namespace {
 
-// How long a call waits for a node that is a replica. After a failover, the node's address may soon
-// lead to the new master. After this time, the node counts as misconfigured.
-constexpr std::chrono::seconds kLongestFailover{30};
-
-// A waiting call starts its last attempt this long before its deadline.
-constexpr milliseconds kLastAttemptLeadTime{20};
-
 // How often a call that has given its kept lock back looks whether the release is confirmed.
 constexpr milliseconds kReleasePollInterval{5};
 
@@ -45,28 +38,12 @@ bool SetFencingToken(const Round& round) {
   return agreed;
 }
 
-// Whether an attempt failed because too few nodes answered. If the attempt was cut short, such a
-// failure says nothing about the lock or the nodes.
-bool LacksAnswers(Failure::Kind kind) {
-  return kind == Failure::Kind::kNoQuorum || kind == Failure::Kind::kUndecided;
-}
-
 // Returns what a call must do next, given the nodes' answers to storing its owner.
 NextAction DecideOwnerRound(const Round& round) {
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return {};
   if (verdict == Verdict::kWon) return {NextAction::Step::kProceed};
   return NextAction::FailChangeOfNewLock(round.votes, "too few servers stored its owner");
-}
-
-// Stores the failure and the votes of an attempt in `call`. If the call gives up, its error is
-// built from them.
-void SaveFailure(Acquisition& call, Round& round, const NextAction& failure) {
-  call.failure_kind = failure.kind;
-  call.summary = failure.summary;
-  std::swap(call.votes, round.votes);
-  // The swap has left the round with stale votes. Reset them, because nodes may still answer it.
-  round.votes.Reset(call.votes.node_count(), call.votes.quorum());
 }
 
 Leases::Kind LeaseKindOf(const AcquireOptions& options) {
@@ -106,6 +83,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.started_at = now;
   call.deadline = options.wait.count() > 0 ? now + options.wait : context_.Deadline(now);
   call.waiting = {.name_index = names.size() == 1 ? 0 : -1};
+  call.retry = {};
   call.sharing_progress = {};
   call.run_check_progress.recorded_nonces.clear();
   call.keeping.unreleased.clear();
@@ -300,7 +278,7 @@ void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint
       StartStage(call, Stage::kCheckingKeptLock, survival_check_.NewFurtherRound(call, now), now);
       break;
     case NextAction::Step::kFail:
-      if (AllowExtraAttempt(call, next, now)) {
+      if (retries_.AllowExtraAttempt(call, next, now)) {
         RepeatAttempt(call, now, now);
       } else {
         FailAttempt(call, next, now);
@@ -406,7 +384,8 @@ void Acquirer::Requeue(Acquisition& call, TimePoint now) {
   }
   rounds_.CastMissingVotes(old, now);
   const Failure::Kind kind = FailureKindOf(old.votes);
-  if (!LacksAnswers(kind) || call.attempts == 1) SaveFailure(call, old, NextAction::Fail(kind));
+  if (!LacksAnswers(kind) || call.attempts == 1)
+    Retries::SaveFailure(call, old, NextAction::Fail(kind));
   // If the new attempt cannot queue, it sets no timer, and the old timer would cut it short.
   context_.ClearTimer(Timer::kAcquisition, call.number);
   StartAttempt(call, now);
@@ -429,18 +408,6 @@ void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
   releases_.UndoAttempt(*call.round, now);
   limiter_.StopCounting(call);
   SetStage(call, Stage::kBetweenAttempts, nullptr);
-}
-
-bool Acquirer::AllowExtraAttempt(Acquisition& call, const NextAction& failure,
-                                 TimePoint now) const {
-  if (!LacksAnswers(failure.kind) || failure.is_final || now >= call.deadline) return false;
-  // A disposable server that has refused the attempt may be about to open again (rule 18).
-  const bool was_shut = call.round->votes.count(Vote::kQuarantined) > 0;
-  if (was_shut && nodes_.admission().is_checking_disposable_server()) return true;
-  const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
-  if ((broken - call.extra_attempt_nodes).none()) return false;
-  call.extra_attempt_nodes |= broken;
-  return true;
 }
 
 void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint now) {
@@ -466,112 +433,30 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
   round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
   UndoAttempt(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) {
-    ExtendWaitForQuarantine(call, now);
-    ExtendWaitForRestartOrFailover(call, now);
+    retries_.ExtendWaitForQuarantine(call, now);
+    retries_.ExtendWaitForRestartOrFailover(call, now);
   }
 
   // If the end of the wait cut this attempt short, the previous attempt has the more useful error.
   const bool is_time_over = now >= call.deadline;
   const bool is_informative =
       !is_time_over || has_waited_in_queue || was_keeping || failure.is_final;
-  if (is_informative || call.attempts == 1) SaveFailure(call, round, failure);
+  if (is_informative || call.attempts == 1) Retries::SaveFailure(call, round, failure);
 
   const bool may_retry = !is_time_over && !failure.is_final;
-  if (!may_retry || !ScheduleRetry(call, has_only_tried, now)) {
+  if (!may_retry || !retries_.ScheduleRetry(call, has_only_tried, now)) {
     if (now < call.survival.awaits_release_until) {
       FailAfterRelease(call, now);
     } else {
-      FailCall(call, LastFailureOf(call, failure.is_final), now);
+      FailCall(call, retries_.LastFailureOf(call, failure.is_final), now);
     }
     return;
   }
   if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
   if (event_reporter_.reports_attempts()) {
-    event_reporter_.OnAttemptFailed(call, MakeFailure(Joined(call.names), LastFailureOf(call)));
+    event_reporter_.OnAttemptFailed(call,
+                                    MakeFailure(Joined(call.names), retries_.LastFailureOf(call)));
   }
-}
-
-Failure Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten_runs) const {
-  const std::vector<std::string>& nodes = context_.options.admission.nodes;
-  if (call.summary == nullptr) return FailureOf(call.votes, nodes);
-  Failure failure = {.kind = call.failure_kind,
-                     .summary = call.summary,
-                     .votes = VotesWithReasons(call.votes, nodes)};
-  if (has_forgotten_runs) failure.refused_up_to = call.votes.refused_up_to;
-  return failure;
-}
-
-void Acquirer::ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const {
-  const AcquireOptions& options = *call.options;
-  if (!options.firing || !options.firing->waits_for_quarantine) return;
-  // Do not extend the wait a second time. A node that is found in quarantine after the original
-  // wait has lost its data again, perhaps with the record of this run. With kSkip, such a node
-  // refuses the run anyway.
-  if (options.firing->unknown == Unknown::kSkip && now > call.started_at + options.wait) return;
-  for (const int node : context_.all_nodes()) {
-    if (const auto left = nodes_.admission().QuarantineTimeLeft(node, now)) {
-      call.deadline = std::max(call.deadline, now + *left + options.wait);
-    }
-  }
-}
-
-// These quarantines begin at the first contact. If cron is the only client, its next run meets one,
-// however long ago the cause was. So a job outlasts them even if it does not wait for locks (F10).
-void Acquirer::ExtendWaitForRestartOrFailover(Acquisition& call, TimePoint now) const {
-  if (!call.options->firing) return;
-  // A server that restarts again and again must not hold the call for ever.
-  const TimePoint limit = call.started_at + call.options->wait + context_.options.admission.max_ttl;
-  if (call.outlasts_quarantine && now > limit) return;
-  const Admission& admission = nodes_.admission();
-  for (const int node : context_.all_nodes()) {
-    const std::optional<milliseconds> left = admission.QuarantineTimeLeft(node, now);
-    if (!left) continue;
-    const NodeCause cause = admission.Problem(node, now).cause;
-    if (cause != NodeCause::kRestarted && cause != NodeCause::kTrustedFailover) continue;
-    call.outlasts_quarantine = true;
-    call.deadline = std::max(call.deadline, context_.Deadline(now + *left));
-  }
-}
-
-bool Acquirer::IsRetryHopeless(const Acquisition& call, TimePoint now) const {
-  if (call.votes.HasLimitMismatch() || call.survival.is_refused) return true;
-  if (call.failure_kind == Failure::Kind::kOther) return true;  // Permission denied.
-  const AcquireOptions& options = *call.options;
-  const NodeTable::TolerableProblems tolerable = {
-      .replica_role = now < call.started_at + kLongestFailover,
-      .bad_certificate = options.wait < kWaitForever && !options.ends_at_refused_certificate};
-  const bool lacks_nodes = call.failure_kind == Failure::Kind::kMisconfigured ||
-                           call.failure_kind == Failure::Kind::kNoQuorum;
-  return lacks_nodes && call.votes.PreventsQuorum(nodes_.RefusingNodes(tolerable).count());
-}
-
-bool Acquirer::ScheduleRetry(Acquisition& call, bool has_only_tried, TimePoint now) {
-  const AcquireOptions& options = *call.options;
-  const bool is_out_of_attempts = options.max_attempts > 0 && call.attempts >= options.max_attempts;
-  const bool wants_retry = options.wait.count() > 0 && !is_out_of_attempts;
-  const bool awaits_opening =
-      call.outlasts_quarantine && call.failure_kind == Failure::Kind::kNoQuorum;
-  if (!(wants_retry || awaits_opening) || IsRetryHopeless(call, now)) return false;
-  const nanoseconds jitter = std::min(options.retry_jitter, options.retry_delay);
-  const nanoseconds delay =
-      options.retry_delay - jitter + context_.RandomTime(2 * jitter + nanoseconds(1));
-  // If the wait would end during the delay, there is a last attempt shortly before the end, which
-  // leaves some time for the answers. A call with a shorter wait still asks for its turn (Q5).
-  const TimePoint last_chance = call.deadline - kLastAttemptLeadTime;
-  if (now >= last_chance && !has_only_tried) return false;
-  const TimePoint retry_at = std::min(now + delay, last_chance);
-
-  const bool may_queue = queue_.MayQueue(call);
-  const bool is_contended =
-      call.failure_kind == Failure::Kind::kHeld || call.failure_kind == Failure::Kind::kUndecided;
-  if (is_contended && may_queue) nodes_.Subscribe(now);
-  // Queuing needs Pub/Sub subscriptions. After a first attempt they may still be under way, so the
-  // call expects to queue even if the client is not listening yet.
-  const bool will_queue = may_queue && (call.attempts == 1 || queue_.IsListening());
-  permits_.BlockReaders(call, will_queue, retry_at, now);
-  const bool queues_at_once = queue_.ChooseNameToWaitFor(call);
-  context_.SetTimer(Timer::kAcquisition, call.number, queues_at_once ? now : retry_at);
-  return true;
 }
 
 void Acquirer::Cancel(std::uint64_t call_id, TimePoint now) {
@@ -597,7 +482,7 @@ void Acquirer::FailAfterRelease(Acquisition& call, TimePoint now) {
   if (now < call.survival.awaits_release_until && kept_locks_.MayStayTaken(call)) {
     context_.SetTimer(Timer::kAcquisition, call.number, now + kReleasePollInterval);
   } else {
-    FailCall(call, LastFailureOf(call), now);
+    FailCall(call, retries_.LastFailureOf(call), now);
   }
 }
 

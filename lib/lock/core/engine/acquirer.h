@@ -18,6 +18,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "lock/core/engine/kept_locks.h"
 #include "lock/core/engine/queue_request_limiter.h"
+#include "lock/core/engine/retries.h"
 #include "lock/core/engine/run_records.h"
 #include "lock/core/engine/survival_check.h"
 #include "lock/core/engine/wait_queue.h"
@@ -88,27 +89,10 @@ class Acquirer {
   void CompleteWithLock(Acquisition& call, TimePoint now);
   // Ends the current attempt, and releases its keys.
   void UndoAttempt(Acquisition& call, TimePoint now);
-  // Allows the call an extra attempt if its current attempt failed because a connection broke, and
-  // returns whether it did. Each node can cause one extra attempt, because idle connections are
-  // found broken one after another (rule 13).
-  bool AllowExtraAttempt(Acquisition& call, const NextAction& failure, TimePoint now) const;
   // Replaces the attempt by one that starts at `at`. The two count as one towards max_attempts.
   void RepeatAttempt(Acquisition& call, TimePoint at, TimePoint now);
   // Releases the failed attempt, and either schedules the next one or fails the call.
   void FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now);
-  // Returns why the call's latest attempt has failed. `has_forgotten_runs`: it failed because nodes
-  // may have lost the job's run records.
-  Failure LastFailureOf(const Acquisition& call, bool has_forgotten_runs = false) const;
-  // If the call wants a job's lock, postpones its deadline by the nodes' remaining quarantine: the
-  // time after a data loss in which they must not vote. The call itself may have revealed the loss,
-  // and a quarantine outlasts the wait of most calls (J13).
-  void ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const;
-  void ExtendWaitForRestartOrFailover(Acquisition& call, TimePoint now) const;
-  // Whether further attempts must fail too, until somebody changes a setting.
-  bool IsRetryHopeless(const Acquisition& call, TimePoint now) const;
-  // Sets the timer for the call's next attempt. Returns false if there must be no further attempt.
-  // `has_only_tried`: the call can queue, but its only attempt has not asked for that.
-  bool ScheduleRetry(Acquisition& call, bool has_only_tried, TimePoint now);
   // Releases the current attempt, if there is one, and fails the call.
   void AbortCall(Acquisition& call, const Failure& failure, TimePoint now);
   // Fails a call that has given a kept lock back, once its release is confirmed or overdue.
@@ -130,6 +114,7 @@ class Acquirer {
   Permits& permits_;
   WaitQueue& queue_;
   QueueRequestLimiter limiter_{context_};  // Limits the unanswered requests for queue entries.
+  Retries retries_{context_, nodes_, permits_, queue_};
   KeptLocks kept_locks_{context_, event_reporter_, nodes_, rounds_};
   SurvivalCheck survival_check_{context_, nodes_, rounds_};
   Pool<Acquisition, AcquisitionNumber> pool_;

@@ -38,20 +38,70 @@ bool SetFencingToken(const Round& round) {
   return agreed;
 }
 
-// Returns what a call must do next, given the nodes' answers to storing its owner.
-NextAction DecideOwnerRound(const Round& round) {
-  const Verdict verdict = round.votes.verdict();
-  if (verdict == Verdict::kUndecided) return {};
-  if (verdict == Verdict::kWon) return {NextAction::Step::kProceed};
-  return NextAction::FailChangeOfNewLock(round.votes, "too few servers stored its owner");
-}
-
 Leases::Kind LeaseKindOf(const AcquireOptions& options) {
   if (options.keep_for.count() > 0) return Leases::Kind::kKept;
   return WantsSharedLock(options) ? Leases::Kind::kShared : Leases::Kind::kPlain;
 }
 
 }  // namespace
+
+// The state machine of a call, which begins in kBetweenAttempts. When a quorum has granted the
+// lock, the call passes through those stages from kFinalisingFence on that it needs, usually none,
+// and then returns the lock. An attempt that fails or is cancelled leads back to kBetweenAttempts.
+constexpr Acquirer::StageRules Acquirer::kStages[] = {
+    // No attempt is under way. The call waits until the next one is due.
+    {.stage = kBetweenAttempts,
+     .on_timer = &Acquirer::StartCheckOrAttempt,
+     .next = {kCheckingServer, kAskingWithoutQueue, kQueued, kGivingUp}},
+    // The call has failed, and only waits until the release of its kept lock is confirmed.
+    {.stage = kGivingUp, .on_timer = &Acquirer::FailAfterRelease, .next = {kGivingUp}},
+    // Before an attempt with a long `keep_for`, the server must show that it can keep the lock.
+    {.stage = kCheckingServer,
+     .on_votes = &Acquirer::DecideServerCheck,
+     .next = {kBetweenAttempts}},
+    // The attempt does not queue, so each node grants or refuses the lock at once.
+    {.stage = kAskingWithoutQueue,
+     .on_votes = &Acquirer::DecideAttempt,
+     .next = {kFinalisingFence, kSettingOwner, kRecordingRun, kKeeping, kBetweenAttempts}},
+    // Nodes that refuse the attempt put it into their queues, and may grant the lock later. Each
+    // poll replaces the attempt by a new one.
+    {.stage = kQueued,
+     .on_votes = &Acquirer::DecideQueuedAttempt,
+     .on_timer = &Acquirer::PollOrTimeOut,
+     .next = {kAskingWithoutQueue, kQueued, kRequeuing, kFinalisingFence, kSettingOwner,
+              kRecordingRun, kKeeping, kBetweenAttempts}},
+    // The call waits until QueueRequestLimiter lets it replace its attempt, and ignores all votes.
+    {.stage = kRequeuing,
+     .on_timer = &Acquirer::Requeue,
+     .next = {kAskingWithoutQueue, kQueued, kRequeuing, kBetweenAttempts}},
+    // The nodes have granted different counters, and must store the same fencing token.
+    {.stage = kFinalisingFence,
+     .on_votes = &Acquirer::DecideFenceRound,
+     .next = {kSettingOwner, kRecordingRun, kKeeping, kBetweenAttempts}},
+    // The call has its own owner, which a quorum must store.
+    {.stage = kSettingOwner,
+     .on_votes = &Acquirer::DecideOwnerRound,
+     .next = {kRecordingRun, kKeeping, kBetweenAttempts}},
+    // The lock is for a job, and a quorum must write the run record.
+    {.stage = kRecordingRun,
+     .on_votes = &Acquirer::DecideRunRecord,
+     .next = {kKeeping, kBetweenAttempts}},
+    // The call has `keep_for`, and repeats an extension until the nodes keep the lock that long.
+    {.stage = kKeeping,
+     .on_votes = &Acquirer::DecideKeepRound,
+     .next = {kKeeping, kCheckingKeptLock, kBetweenAttempts}},
+    // The kept lock must be able to survive a crash of its only server. If the call had to wait for
+    // replicas, it then extends the lock once more.
+    {.stage = kCheckingKeptLock,
+     .on_votes = &Acquirer::DecideKeptLockCheck,
+     .next = {kKeeping, kCheckingKeptLock, kBetweenAttempts}},
+};
+
+const Acquirer::StageRules& Acquirer::RulesOf(Stage stage) {
+  const StageRules& rules = kStages[std::to_underlying(stage)];
+  Assert(rules.stage == stage, "the rows are in the order of Stage");
+  return rules;
+}
 
 Acquirer::Acquirer(Engine& engine, Context& context, EventReporter& report, NodeTable& nodes,
                    Rounds& rounds, Leases& leases, Extensions& extensions, Releases& releases,
@@ -97,8 +147,9 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
 }
 
 void Acquirer::SetStage(Acquisition& call, Stage stage, Round* round) {
-  Assert((stage == Stage::kBetweenAttempts) == (round == nullptr),
-         "a call has no round only between attempts");
+  Assert(std::ranges::contains(RulesOf(call.stage).next, stage), "the table allows the transition");
+  Assert((stage == kBetweenAttempts || stage == kGivingUp) == (round == nullptr),
+         "a call has a round unless it is between attempts or gives up");
   call.stage = stage;
   call.round = round;
   if (round != nullptr) round->acquisition = &call;
@@ -112,7 +163,7 @@ void Acquirer::StartCheckOrAttempt(Acquisition& call, TimePoint now) {
   }
   ++call.attempts;  // A check that fails stands for the attempt.
   Round& round = survival_check_.NewRoundBeforeAttempt(call, leases_.New(call.names, /*ttl=*/{}));
-  SetStage(call, Stage::kCheckingServer, &round);
+  SetStage(call, kCheckingServer, &round);
   rounds_.Start(round, now);
 }
 
@@ -142,7 +193,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   lease.takeover.is_takeover_lock = call.purpose == LockPurpose::kTakeover;
   Round& round = rounds_.New(kind, lease, call.deadline);
   round.proposed_fence = context_.fences.ProposeForAttempt(now);
-  SetStage(call, will_queue ? Stage::kQueued : Stage::kAskingWithoutQueue, &round);
+  SetStage(call, will_queue ? kQueued : kAskingWithoutQueue, &round);
   if (WantsSharedLock(options)) permits_.PrepareAttempt(call);
   if (will_queue) queue_.Enqueue(call, now);
   lease.queue.yields_to_queue = !will_queue && queue_.YieldsToQueue(call);
@@ -167,8 +218,7 @@ void Acquirer::RecordLockBusy(Round& round, int node, const answer::LockBusy& bu
   if (round.acquisition && round.acquisition->names.size() > keys.size()) {
     view.reason = keys.name(0);
   }
-  const bool is_asking =
-      round.acquisition && round.acquisition->stage == Stage::kAskingWithoutQueue;
+  const bool is_asking = round.acquisition && round.acquisition->stage == kAskingWithoutQueue;
   if (is_asking && rounds_.confirmations().MayHaveOvertakenRelease(*round.acquisition, node)) {
     round.lease().on_nodes.has_overtaken_release = true;
   }
@@ -193,22 +243,16 @@ void Acquirer::Decide(Round& round, TimePoint now) {
 }
 
 NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
+  const auto on_votes = RulesOf(call.stage).on_votes;
+  return on_votes != nullptr ? (this->*on_votes)(call, now) : NextAction();
+}
+
+NextAction Acquirer::DecideServerCheck(Acquisition& call, TimePoint now) {
+  return SurvivalCheck::DecideBeforeAttempt(call, now);
+}
+
+NextAction Acquirer::DecideAttempt(Acquisition& call, TimePoint now) {
   const Round& round = *call.round;
-  if (call.stage == Stage::kRequeuing) return {};
-  if (call.stage == Stage::kQueued) {
-    const int answered = context_.node_count() - round.votes.count(Vote::kPending);
-    if (answered >= context_.quorum()) limiter_.StopCounting(call);
-    return queue_.Decide(call, now);
-  }
-  if (call.stage == Stage::kFinalisingFence) return DecideFenceRound(round);
-  if (call.stage == Stage::kSettingOwner) return DecideOwnerRound(round);
-  if (call.stage == Stage::kRecordingRun) {
-    const NodeSet unusable = nodes_.RefusingNodes({.replica_role = true, .bad_certificate = true});
-    return RunRecords::DecideRunRecord(round, unusable, nodes_.WallTime());
-  }
-  if (call.stage == Stage::kKeeping) return kept_locks_.Decide(call, now);
-  if (call.stage == Stage::kCheckingServer) return SurvivalCheck::DecideBeforeAttempt(call, now);
-  if (call.stage == Stage::kCheckingKeptLock) return survival_check_.Decide(call, now);
   // A node has refused the attempt while this client's own release of the name was still under way
   // there. A new attempt reaches the node after that release, so it can start at once (rule 16).
   if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
@@ -224,8 +268,15 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   return {NextAction::Step::kProceed};
 }
 
+NextAction Acquirer::DecideQueuedAttempt(Acquisition& call, TimePoint now) {
+  const int answered = context_.node_count() - call.round->votes.count(Vote::kPending);
+  if (answered >= context_.quorum()) limiter_.StopCounting(call);
+  return queue_.Decide(call, now);
+}
+
 // The fencing token is final only if every node that was asked has stored it (rule 3).
-NextAction Acquirer::DecideFenceRound(const Round& round) {
+NextAction Acquirer::DecideFenceRound(Acquisition& call, TimePoint) {
+  const Round& round = *call.round;
   const int confirmed = round.votes.count(Vote::kGranted);
   const int answered = context_.node_count() - round.votes.count(Vote::kPending);
   if (answered > confirmed) {
@@ -238,19 +289,35 @@ NextAction Acquirer::DecideFenceRound(const Round& round) {
   return {NextAction::Step::kProceed};
 }
 
+NextAction Acquirer::DecideOwnerRound(Acquisition& call, TimePoint) {
+  const Votes& votes = call.round->votes;
+  if (votes.verdict() == Verdict::kUndecided) return {};
+  if (votes.verdict() == Verdict::kWon) return {NextAction::Step::kProceed};
+  return NextAction::FailChangeOfNewLock(votes, "too few servers stored its owner");
+}
+
+NextAction Acquirer::DecideRunRecord(Acquisition& call, TimePoint) {
+  const NodeSet unusable = nodes_.RefusingNodes({.replica_role = true, .bad_certificate = true});
+  return RunRecords::DecideRunRecord(*call.round, unusable, nodes_.WallTime());
+}
+
+NextAction Acquirer::DecideKeepRound(Acquisition& call, TimePoint now) {
+  return kept_locks_.Decide(call, now);
+}
+
+NextAction Acquirer::DecideKeptLockCheck(Acquisition& call, TimePoint now) {
+  return survival_check_.Decide(call, now);
+}
+
 void Acquirer::OnTimer(AcquisitionNumber number, TimePoint now) {
   Acquisition& call = pool_[number];
-  if (call.is_giving_up) {
-    FailAfterRelease(call, now);
-  } else if (call.stage == Stage::kBetweenAttempts) {
-    StartCheckOrAttempt(call, now);
-  } else if (call.stage == Stage::kRequeuing) {
-    Requeue(call, now);
-  } else {
-    Assert(call.stage == Stage::kQueued, "only a waiting call has a timer");
-    const NextAction next = queue_.OnTimer(call, now);
-    CarryOutStep(call, next, now);
-  }
+  const auto on_timer = RulesOf(call.stage).on_timer;
+  Assert(on_timer != nullptr, "only a waiting call has a timer");
+  if (on_timer != nullptr) (this->*on_timer)(call, now);
+}
+
+void Acquirer::PollOrTimeOut(Acquisition& call, TimePoint now) {
+  CarryOutStep(call, queue_.OnTimer(call, now), now);
 }
 
 void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint now) {
@@ -272,10 +339,10 @@ void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint
       RepeatAttempt(call, next.start_at, now);
       break;
     case NextAction::Step::kKeepAgain:
-      StartStage(call, Stage::kKeeping, kept_locks_.NewFurtherRound(call, now), now);
+      StartStage(call, kKeeping, kept_locks_.NewFurtherRound(call, now), now);
       break;
     case NextAction::Step::kCheckAgain:
-      StartStage(call, Stage::kCheckingKeptLock, survival_check_.NewFurtherRound(call, now), now);
+      StartStage(call, kCheckingKeptLock, survival_check_.NewFurtherRound(call, now), now);
       break;
     case NextAction::Step::kFail:
       if (retries_.AllowExtraAttempt(call, next, now)) {
@@ -287,16 +354,14 @@ void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint
   }
 }
 
-// Most calls are complete once a quorum has granted the lock. The others still pass through some of
-// the later stages, in the order of Stage.
 void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
-  if (call.stage == Stage::kAskingWithoutQueue || call.stage == Stage::kQueued) {
+  if (call.stage == kAskingWithoutQueue || call.stage == kQueued) {
     permits_.KeepAgreedPermitSlot(round, now);
     if (context_.options.fencing) {
       const bool counters_agree = SetFencingToken(round);
       if (!counters_agree) {
-        StartStage(call, Stage::kFinalisingFence, NewFenceRound(round), now);
+        StartStage(call, kFinalisingFence, NewFenceRound(round), now);
         return;
       }
       ++context_.counters.final_in_one_round_trip;
@@ -309,19 +374,19 @@ void Acquirer::StartRemainingStage(Acquisition& call, TimePoint now) {
   const AcquireOptions& options = *call.options;
   const Round& last = *call.round;
   Lease& lease = last.lease();
-  if (call.stage < Stage::kSettingOwner && !options.owner.empty()) {
+  if (call.stage < kSettingOwner && !options.owner.empty()) {
     // The grant names the client's owner, because a handover knows no other.
     lease.owner = options.owner;
     Round& round = rounds_.New(RequestKind::kSetOwner, lease, NextRoundDeadline(last));
-    StartStage(call, Stage::kSettingOwner, round, now);
-  } else if (call.stage < Stage::kRecordingRun && options.firing) {
+    StartStage(call, kSettingOwner, round, now);
+  } else if (call.stage < kRecordingRun && options.firing) {
     Round& record = run_records_.NewRunRecordRound(call, NextRoundDeadline(last));
-    StartStage(call, Stage::kRecordingRun, record, now);
-  } else if (call.stage < Stage::kKeeping && options.keep_for.count() > 0) {
+    StartStage(call, kRecordingRun, record, now);
+  } else if (call.stage < kKeeping && options.keep_for.count() > 0) {
     Round& round = kept_locks_.NewFirstRound(call, NextRoundDeadline(last), now);
-    StartStage(call, Stage::kKeeping, round, now);
+    StartStage(call, kKeeping, round, now);
   } else if (survival_check_.IsDue(call)) {
-    StartStage(call, Stage::kCheckingKeptLock, survival_check_.NewFirstRound(call, now), now);
+    StartStage(call, kCheckingKeptLock, survival_check_.NewFirstRound(call, now), now);
   } else {
     CompleteWithLock(call, now);
   }
@@ -379,7 +444,7 @@ void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
 void Acquirer::Requeue(Acquisition& call, TimePoint now) {
   Round& old = *call.round;
   if (!limiter_.TryStartRequest(call, now)) {
-    SetStage(call, Stage::kRequeuing, &old);
+    SetStage(call, kRequeuing, &old);
     return;
   }
   rounds_.CastMissingVotes(old, now);
@@ -395,7 +460,7 @@ void Acquirer::Requeue(Acquisition& call, TimePoint now) {
 void Acquirer::WakeWaiters(TimePoint now) {
   if (!queue_.IsListening()) return;
   pool_.ForEach([&](AcquisitionNumber number, Acquisition& call) {
-    const bool is_waiting = call.stage == Stage::kBetweenAttempts || call.stage == Stage::kQueued;
+    const bool is_waiting = !call.round || call.stage == kQueued;
     if (!is_waiting || call.queue_request_state == QueueRequestState::kDeferred) return;
     if (!queue_.MayQueue(call)) return;
     call.waiting.poll_at = now;
@@ -404,10 +469,10 @@ void Acquirer::WakeWaiters(TimePoint now) {
 }
 
 void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
-  if (call.stage >= Stage::kKeeping) KeptLocks::OnAttemptUndone(call);
+  if (call.stage >= kKeeping) KeptLocks::OnAttemptUndone(call);
   releases_.UndoAttempt(*call.round, now);
   limiter_.StopCounting(call);
-  SetStage(call, Stage::kBetweenAttempts, nullptr);
+  SetStage(call, kBetweenAttempts, nullptr);
 }
 
 void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint now) {
@@ -418,13 +483,12 @@ void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint no
 
 void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now) {
   Round& round = *call.round;
-  const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
-  const bool was_keeping = call.stage >= Stage::kKeeping;
+  const bool has_waited_in_queue = call.stage == kQueued && !LacksAnswers(failure.kind);
+  const bool was_keeping = call.stage >= kKeeping;
   // If the client's Pub/Sub subscriptions became ready during this attempt, the call can queue at
   // once. WakeWaiters() has skipped it, because its attempt was under way.
-  const bool can_queue_now = call.stage == Stage::kAskingWithoutQueue &&
-                             call.waiting.name_index >= 0 && queue_.IsListening() &&
-                             queue_.MayQueue(call);
+  const bool can_queue_now = call.stage == kAskingWithoutQueue && call.waiting.name_index >= 0 &&
+                             queue_.IsListening() && queue_.MayQueue(call);
   // A call that polls asks the nodes to pause their queues, which leaves the lock free for a
   // moment. So does a call for several locks that has reached the front of one queue: in a pause,
   // all the locks that it needs can be free at the same time (Q1).
@@ -472,13 +536,13 @@ void Acquirer::CancelAll(TimePoint now) {
 
 void Acquirer::AbortCall(Acquisition& call, const Failure& failure, TimePoint now) {
   context_.ClearTimer(Timer::kAcquisition, call.number);
-  if (call.stage != Stage::kBetweenAttempts) UndoAttempt(call, now);
+  if (call.round) UndoAttempt(call, now);
   FailCall(call, failure, now);
 }
 
 // Without this wait, each such error would say that the lock may stay taken (K8).
 void Acquirer::FailAfterRelease(Acquisition& call, TimePoint now) {
-  call.is_giving_up = true;
+  SetStage(call, kGivingUp, nullptr);
   if (now < call.survival.awaits_release_until && kept_locks_.MayStayTaken(call)) {
     context_.SetTimer(Timer::kAcquisition, call.number, now + kReleasePollInterval);
   } else {

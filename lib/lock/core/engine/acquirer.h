@@ -1,17 +1,18 @@
 // Acquirer: makes attempts at a lock for each Acquire call, until one succeeds or the time is over
-// (docs/internals/locks.md, rules 1 to 5). An attempt passes through the stages of
-// AcquireProgress::Stage. In each stage, the nodes' votes determine what the call does next.
+// (docs/internals/locks.md, rules 1 to 5). Each call is a state machine. The table at the top of
+// acquirer.cc lists its stages, what each waits for, and which stages may follow.
 // Owns: the pool of acquisitions, the AcquireProgress of each, and the fencing tokens of leases.
 // Calls: all other parts of the engine except Queries and Repairs.
 // Invariants:
-//   - A call has an active round unless its stage is kBetweenAttempts. Only SetStage() changes the
-//     stage and the round.
+//   - A call has an active round unless its stage is kBetweenAttempts or kGivingUp. Only SetStage()
+//     changes the stage and the round, and only as the table allows.
 //   - Each attempt has a new nonce, and a failed attempt is released (rules 4 and 5).
 //   - A call's `done` is called once, as the last step.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_
 
 #include <cstdint>
+#include <initializer_list>
 #include <span>
 #include <string>
 
@@ -50,7 +51,7 @@ class Acquirer {
   }
   // Advances the call that waits for `round`, if the votes so far allow it.
   void Decide(Round& round, TimePoint now);
-  // Starts the call's next attempt, or lets a queued call poll or time out.
+  // Advances the call whose timer has fired.
   void OnTimer(AcquisitionNumber number, TimePoint now);
   // Replaces the attempt of a queued call by a new one that keeps its position in the queue.
   void Requeue(Acquisition& call, TimePoint now);
@@ -62,16 +63,37 @@ class Acquirer {
 
  private:
   using Stage = Acquisition::Stage;
+  using enum Acquisition::Stage;
 
+  // A row of the table of stages. A stage has a handler for each event that it waits for.
+  struct StageRules {
+    Stage stage;
+    NextAction (Acquirer::*on_votes)(Acquisition& call, TimePoint now) = nullptr;
+    void (Acquirer::*on_timer)(Acquisition& call, TimePoint now) = nullptr;
+    std::initializer_list<Stage> next;  // The stages that may follow.
+  };
+  static const StageRules kStages[];
+
+  static const StageRules& RulesOf(Stage stage);
   static void SetStage(Acquisition& call, Stage stage, Round* round);
   // Calls StartAttempt(), unless the server must first show that it can keep the lock (K9).
   void StartCheckOrAttempt(Acquisition& call, TimePoint now);
   // Requests the lock under a new nonce, unless QueueRequestLimiter defers the call.
   void StartAttempt(Acquisition& call, TimePoint now);
-  // Returns what the call must do next, given the votes in its current stage.
+
+  // Each of these returns what the call must do next, given the votes in its current stage.
   NextAction DecideStage(Acquisition& call, TimePoint now);
-  // Returns what the call must do next, given the nodes' answers to storing its fencing token.
-  NextAction DecideFenceRound(const Round& round);
+  NextAction DecideServerCheck(Acquisition& call, TimePoint now);
+  NextAction DecideAttempt(Acquisition& call, TimePoint now);
+  NextAction DecideQueuedAttempt(Acquisition& call, TimePoint now);
+  NextAction DecideFenceRound(Acquisition& call, TimePoint now);
+  NextAction DecideOwnerRound(Acquisition& call, TimePoint now);
+  NextAction DecideRunRecord(Acquisition& call, TimePoint now);
+  NextAction DecideKeepRound(Acquisition& call, TimePoint now);
+  NextAction DecideKeptLockCheck(Acquisition& call, TimePoint now);
+
+  // Lets a queued call poll or time out.
+  void PollOrTimeOut(Acquisition& call, TimePoint now);
   // Carries out the step in `next`.
   void CarryOutStep(Acquisition& call, const NextAction& next, TimePoint now);
   // After a stage has succeeded, starts the next one or gives the lock to the caller.

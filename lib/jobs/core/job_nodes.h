@@ -94,9 +94,8 @@ class JobNodes {
   // Returns how many nodes have answered and pass `test`.
   template <class Test>
   int Count(Test test) const {
-    return static_cast<int>(std::count_if(nodes_.begin(), nodes_.end(), [&](const JobNode& node) {
-      return node.answered && std::invoke(test, node);
-    }));
+    return static_cast<int>(std::ranges::count_if(
+        nodes_, [&](const JobNode& node) { return node.answered && std::invoke(test, node); }));
   }
   // Whether a quorum of nodes has answered and passes `test`.
   template <class Test>

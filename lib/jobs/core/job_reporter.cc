@@ -12,7 +12,7 @@ void JobReporter::ReportOutcomes(const JobSpec& spec, const JobState& state, Job
   reported_up_to_ = up_to;
   if (after >= up_to) return;
   for (const auto& [planned, run] : state.runs()) {
-    const bool is_own = std::count(times_run_here_.begin(), times_run_here_.end(), planned) > 0;
+    const bool is_own = std::ranges::contains(times_run_here_, planned);
     if (after < planned && planned <= up_to && !is_own) runner_.OnRunElsewhere(spec.name, run.run);
   }
   std::erase_if(times_run_here_, [&](JobTime planned) { return planned <= up_to; });

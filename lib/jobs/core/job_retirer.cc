@@ -45,15 +45,13 @@ void JobRetirer::OnHeartbeatsRead() {
     candidates_.merge(std::exchange(guessed_, {}));
   }
   ListJobsOfPredecessors();
-  if (to_examine_.empty()) to_examine_.assign(candidates_.begin(), candidates_.end());
+  if (to_examine_.empty()) to_examine_.assign_range(candidates_);
 }
 
 void JobRetirer::ListJobsOfPredecessors() {
   if (is_listing_ || host_.Now() < next_listing_at_) return;
   std::vector<std::string> ids = schedulers_.heartbeats.ReplacedBy(schedulers_.self);
-  for (std::string& id : schedulers_.heartbeats.OutlastedBy(schedulers_.self)) {
-    ids.push_back(std::move(id));
-  }
+  ids.append_range(schedulers_.heartbeats.OutlastedBy(schedulers_.self));
   const auto was_searched = [this](const std::string& id) { return searched_after_.contains(id); };
   if (std::ranges::all_of(ids, was_searched)) return;
   is_listing_ = true;
@@ -75,8 +73,8 @@ void JobRetirer::OnJobsListed(const std::vector<std::string>& predecessor_ids,
   }
   listing_pause_ = {};
   searched_after_ = {predecessor_ids.begin(), predecessor_ids.end()};
-  candidates_.insert(names->begin(), names->end());
-  to_examine_.assign(candidates_.begin(), candidates_.end());
+  candidates_.insert_range(*names);
+  to_examine_.assign_range(candidates_);
 }
 
 void JobRetirer::Advance(const std::string& key_prefix) {

@@ -51,7 +51,7 @@ constexpr std::size_t kLongestShortField = 100;
 void SanitizeField(std::string& text, std::string_view separators = "\n",
                    std::size_t longest = kLongestField) {
   if (text.size() > longest) text.resize(longest);
-  std::replace_if(text.begin(), text.end(), [&](char c) { return separators.contains(c); }, ' ');
+  std::ranges::replace_if(text, [&](char c) { return separators.contains(c); }, ' ');
 }
 
 // Orders two copies of one run. A merge keeps the higher one, and so prefers a copy with an end.
@@ -371,9 +371,9 @@ void JobState::Merge(JobState other) {
     responsible_scheduler_ = other.responsible_scheduler_;
   }
   for (const auto& [planned, run] : other.runs_) MergeFact(run);
-  gaps_.insert(gaps_.end(), other.gaps_.begin(), other.gaps_.end());
+  gaps_.append_range(other.gaps_);
   JoinAndTrimGaps();
-  refused_runs_.insert(refused_runs_.end(), other.refused_runs_.begin(), other.refused_runs_.end());
+  refused_runs_.append_range(other.refused_runs_);
   TidyRefusedRuns();
   for (JobRecord::FailedStart& start : other.failed_starts_) MergeFact(std::move(start));
   for (JobRecord::Acknowledgement& each : other.acknowledgements_) MergeFact(std::move(each));
@@ -500,7 +500,7 @@ bool JobState::CanJoinGaps(const JobGap& earlier, const JobGap& later) const {
 }
 
 void JobState::JoinAndTrimGaps() {
-  std::sort(gaps_.begin(), gaps_.end(), [](const JobGap& a, const JobGap& b) {
+  std::ranges::sort(gaps_, [](const JobGap& a, const JobGap& b) {
     return std::tie(a.reason, a.first, a.exclusive_start) <
            std::tie(b.reason, b.first, b.exclusive_start);
   });
@@ -518,10 +518,9 @@ void JobState::JoinAndTrimGaps() {
     const auto replaces_gap = [&gap](const JobGap& other) {
       return other.reason > gap.reason && other.first <= gap.first && gap.last <= other.last;
     };
-    if (std::none_of(joined.begin(), joined.end(), replaces_gap)) gaps_.push_back(gap);
+    if (std::ranges::none_of(joined, replaces_gap)) gaps_.push_back(gap);
   }
-  std::stable_sort(gaps_.begin(), gaps_.end(),
-                   [](const JobGap& a, const JobGap& b) { return a.last < b.last; });
+  std::ranges::stable_sort(gaps_, {}, &JobGap::last);
   while (gaps_.size() > kMostRunsOrGaps) {
     const JobGap& oldest = gaps_.front();
     if (InfoOfGapReason(oldest.reason).kind == GapKind::kUnknown) {

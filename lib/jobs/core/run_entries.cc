@@ -94,13 +94,13 @@ std::string RunEntries::Text() const {
 }
 
 bool RunEntries::HasCutoffAtOrAfter(JobTime time) const {
-  return std::any_of(lines_.begin(), lines_.end(), [&](const RunEntry& line) {
+  return std::ranges::any_of(lines_, [&](const RunEntry& line) {
     return line.is_cutoff() && line.scheduled_time >= time;
   });
 }
 
 bool RunEntries::HasRunRecordIn(JobTime first, JobTime last) const {
-  return std::any_of(lines_.begin(), lines_.end(), [&](const RunEntry& line) {
+  return std::ranges::any_of(lines_, [&](const RunEntry& line) {
     return line.is_run_record() && first <= line.scheduled_time && line.scheduled_time <= last;
   });
 }
@@ -145,9 +145,8 @@ void RunEntries::AddResumeCutoff(JobTime time, const JobPause& pause) {
 }
 
 void RunEntries::InsertCutoff(RunEntry cutoff) {
-  auto older = std::find_if(lines_.begin(), lines_.end(), [&](const RunEntry& line) {
-    return line.scheduled_time < cutoff.scheduled_time;
-  });
+  auto older = std::ranges::find_if(
+      lines_, [&](const RunEntry& line) { return line.scheduled_time < cutoff.scheduled_time; });
   // Old lines are trimmed, so the list is known to be complete only back to its oldest line. Adding
   // an even older line would make the list look complete for times that may have been trimmed (J5).
   if (older == lines_.end() && OldestTime() != JobTime()) return;

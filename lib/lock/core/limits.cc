@@ -25,7 +25,7 @@ absl::Status CheckText(const std::string& what, std::string_view text, std::size
     return InvalidArgument(what + " of " + std::to_string(text.size()) + " bytes; at most " +
                            std::to_string(limit) + " are allowed");
   }
-  if (std::any_of(text.begin(), text.end(), IsControl)) {
+  if (std::ranges::any_of(text, IsControl)) {
     return InvalidArgument(what + " \"" + Printable(text) + "\" has a control character");
   }
   return absl::OkStatus();
@@ -150,7 +150,7 @@ bool IsOneCluster(const ClientOptions& options) {
 
 std::string StorableOutcome(std::string_view how) {
   std::string text(how.substr(0, kMaxOutcomeBytes));
-  std::replace_if(text.begin(), text.end(), [](char c) { return c == ':' || IsControl(c); }, ' ');
+  std::ranges::replace_if(text, [](char c) { return c == ':' || IsControl(c); }, ' ');
   return text;
 }
 
@@ -177,8 +177,7 @@ absl::Status CheckNames(std::span<const std::string> names) {
 absl::Status CheckToken(std::string_view token) {
   const auto is_hex = [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); };
   const std::string_view nonce = token.substr(0, kNonceDigits);
-  const bool has_nonce =
-      nonce.size() == kNonceDigits && std::all_of(nonce.begin(), nonce.end(), is_hex);
+  const bool has_nonce = nonce.size() == kNonceDigits && std::ranges::all_of(nonce, is_hex);
   if (has_nonce && ShareOfToken(token)) return absl::OkStatus();
   // The token is not shown, because it is a secret.
   return InvalidArgument(
@@ -263,17 +262,15 @@ absl::Status CheckTakeOver(const AcquireOptions& options, milliseconds max_ttl,
 
 absl::Status ApplyUrlQuerySettings(ClientOptions& options) {
   std::vector<std::string> urls = options.nodes;
-  for (const auto& roots : options.clusters) urls.insert(urls.end(), roots.begin(), roots.end());
+  for (const auto& roots : options.clusters) urls.append_range(roots);
   return ApplyUrlSettings(urls, options.sentinel_groups, UrlOptions(options));
 }
 
 absl::Status CheckDisposable(const ClientOptions& options) {
   if (options.nodes.size() == 1 && CountListedVoters(options) == 1) return absl::OkStatus();
   std::vector<std::string> urls = options.nodes;
-  for (const auto& roots : options.clusters) urls.insert(urls.end(), roots.begin(), roots.end());
-  for (const SentinelGroup& group : options.sentinel_groups) {
-    urls.insert(urls.end(), group.sentinels.begin(), group.sentinels.end());
-  }
+  for (const auto& roots : options.clusters) urls.append_range(roots);
+  for (const SentinelGroup& group : options.sentinel_groups) urls.append_range(group.sentinels);
   for (const std::string& url : urls) {
     const absl::StatusOr<Endpoint> server = ParseUrl(url);
     if (!server.ok() || !server->settings.disposable) continue;

@@ -18,8 +18,8 @@ void Names::Assign(std::initializer_list<std::string_view> names) {
 
 void Names::Normalize() {
   if (names_.size() < 2) return;
-  std::sort(names_.begin(), names_.end());
-  names_.erase(std::unique(names_.begin(), names_.end()), names_.end());
+  std::ranges::sort(names_);
+  names_.erase(std::ranges::unique(names_).begin(), names_.end());
 }
 
 }  // namespace holdfast

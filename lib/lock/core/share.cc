@@ -40,7 +40,7 @@ int AgreedPermitSlot(std::span<const Slots> grants, int quorum) {
     const auto has_same_slot = [&](const Slots& other) {
       return !other.empty() && other.front() == slot;
     };
-    if (std::count_if(grants.begin(), grants.end(), has_same_slot) >= quorum) return slot;
+    if (std::ranges::count_if(grants, has_same_slot) >= quorum) return slot;
   }
   return 0;
 }
@@ -50,9 +50,8 @@ int MostOfferedPermitSlot(std::span<const Slots> grants, std::uint64_t choice) {
   std::ptrdiff_t most_nodes = 0;
   for (const Slots& grant : grants) {
     for (const int slot : grant) {
-      const auto node_count = std::count_if(grants.begin(), grants.end(), [&](const Slots& other) {
-        return std::find(other.begin(), other.end(), slot) != other.end();
-      });
+      const auto has_slot = [&](const Slots& other) { return std::ranges::contains(other, slot); };
+      const auto node_count = std::ranges::count_if(grants, has_slot);
       if (node_count > most_nodes) best.clear();
       most_nodes = std::max(most_nodes, node_count);
       if (node_count == most_nodes) best.push_back(slot);

@@ -142,7 +142,7 @@ std::optional<milliseconds> TimeUntilFree(const Votes& votes) {
   }
   const auto quorum = static_cast<std::size_t>(votes.quorum());
   if (free_in.size() < quorum) return std::nullopt;
-  std::sort(free_in.begin(), free_in.end());
+  std::ranges::sort(free_in);
   return free_in[quorum - 1];
 }
 

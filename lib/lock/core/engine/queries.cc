@@ -150,9 +150,7 @@ void Queries::StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease
 }
 
 void Queries::ContinueProbe(Round& last, TimePoint now) {
-  const auto running = std::find_if(probes_.begin(), probes_.end(), [&](const RunningProbe& probe) {
-    return probe.round == &last;
-  });
+  const auto running = std::ranges::find(probes_, &last, &RunningProbe::round);
   RunningProbe probe = std::move(*running);
   probes_.erase(running);
   rounds_.End(last);

@@ -45,9 +45,10 @@ Leases::Kind LeaseKindOf(const AcquireOptions& options) {
 
 }  // namespace
 
-// The state machine of a call, which begins in kBetweenAttempts. When a quorum has granted the
-// lock, the call passes through those stages from kFinalisingFence on that it needs, usually none,
-// and then returns the lock. An attempt that fails or is cancelled leads back to kBetweenAttempts.
+// The state machine of a call, which begins in kBetweenAttempts. An attempt that fails or is
+// cancelled leads back there. Once a quorum has granted the lock, the call passes through each
+// stage from kFinalisingFence on that it needs, and then returns the lock. Most calls need none of
+// them.
 constexpr Acquirer::StageRules Acquirer::kStages[] = {
     // No attempt is under way. The call waits until the next one is due.
     {.stage = kBetweenAttempts,
@@ -234,17 +235,15 @@ void Acquirer::Decide(Round& round, TimePoint now) {
   const bool is_check = round.kind() == RequestKind::kCheckRun;
   Assert(&round == &*(is_check ? call.run_check_progress.round : call.round),
          "a call knows its active rounds");
-  const NextAction next = is_check ? run_records_.DecideRunCheck(call) : DecideStage(call, now);
+  const auto on_votes = RulesOf(call.stage).on_votes;
+  if (!is_check && on_votes == nullptr) return;
+  const NextAction next =
+      is_check ? run_records_.DecideRunCheck(call) : (this->*on_votes)(call, now);
   if (next.step == NextAction::Step::kRefuseJob) {
     AbortCall(call, run_records_.RefusalOf(round), now);
   } else {
     CarryOutStep(call, next, now);
   }
-}
-
-NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
-  const auto on_votes = RulesOf(call.stage).on_votes;
-  return on_votes != nullptr ? (this->*on_votes)(call, now) : NextAction();
 }
 
 NextAction Acquirer::DecideServerCheck(Acquisition& call, TimePoint now) {

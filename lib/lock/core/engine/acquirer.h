@@ -82,7 +82,6 @@ class Acquirer {
   void StartAttempt(Acquisition& call, TimePoint now);
 
   // Each of these returns what the call must do next, given the votes in its current stage.
-  NextAction DecideStage(Acquisition& call, TimePoint now);
   NextAction DecideServerCheck(Acquisition& call, TimePoint now);
   NextAction DecideAttempt(Acquisition& call, TimePoint now);
   NextAction DecideQueuedAttempt(Acquisition& call, TimePoint now);

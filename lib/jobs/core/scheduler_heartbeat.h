@@ -89,8 +89,8 @@ struct ResponsibleScheduler {
   RetirementGuess guess = RetirementGuess::kNone;
 
   // Notes that the scheduler's load at `time` has removed the job (J15). The copy of its heartbeat
-  // then says that it has stopped, and had the job until just before that load. All versions keep
-  // such a copy, and prefer it to the earlier one, but not to a takeover.
+  // then says that it has stopped, and had the job until just before that load. A merge prefers
+  // such a copy to the earlier one, but not to a takeover.
   void NoteRemovedAt(JobTime time) {
     heartbeat.stopped = true;
     heartbeat.loaded_at = time - milliseconds(1);

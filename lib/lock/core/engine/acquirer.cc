@@ -38,11 +38,6 @@ bool SetFencingToken(const Round& round) {
   return agreed;
 }
 
-Leases::Kind LeaseKindOf(const AcquireOptions& options) {
-  if (options.keep_for.count() > 0) return Leases::Kind::kKept;
-  return WantsSharedLock(options) ? Leases::Kind::kShared : Leases::Kind::kPlain;
-}
-
 }  // namespace
 
 // The state machine of a call, which begins in kBetweenAttempts. An attempt that fails or is
@@ -190,7 +185,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   // A call waits in the queue of one name at a time.
   const auto names = will_queue ? call.names.subspan(call.waiting.name_index, 1) : call.names;
   const RequestKind kind = will_queue ? RequestKind::kWait : RequestKind::kAcquire;
-  Lease& lease = leases_.New(names, options.ttl, LeaseKindOf(options));
+  Lease& lease = leases_.New(names, options.ttl, has_keep_for);
   lease.takeover.is_takeover_lock = call.purpose == LockPurpose::kTakeover;
   Round& round = rounds_.New(kind, lease, call.deadline);
   round.proposed_fence = context_.fences.ProposeForAttempt(now);

@@ -149,8 +149,8 @@ void WriteKeysToFindQueues(RoundsInCall rounds, const Recipient& to, ScriptCall&
 // A client that has taken the lock over from another process knows no fencing token. It writes
 // "-<tombstone ttl in ms>.<releaser ID>" instead. Its release then leaves a tombstone, a key that
 // keeps the original holder from restoring the lock. The tombstone must outlast both the resending
-// of the release and the holder's last repair, which take up to max_ttl each (R9). The ID
-// gets a leading zero, by which version 1.5.0 tells a release from a break.
+// of the release and the holder's last repair, which take up to max_ttl each (R9). The ID gets a
+// leading zero, because parts/revocation.lua recognizes a break, whose ID is 0, by the text "00".
 void WriteFencesOrTombstone(const Lease& lease, ScriptCall& call) {
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
     if (lease.is_attached_by_token()) {

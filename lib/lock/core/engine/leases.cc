@@ -17,24 +17,7 @@ namespace {
 // Scripts protect a lock from eviction only if its nonce begins with these digits. They show that
 // the holder removes that protection when it releases the lock (E7).
 constexpr std::string_view kNonceMark = "e71c";
-
-// The nonces of readers and permits begin with these digits. The scripts of version 1.5.0 spread
-// a shadow over pages only if all holders have this mark (E14).
-constexpr std::string_view kSharedNonceMark = "e71c9a6e5bd3";
-
-static_assert(kKeptNonceMark.starts_with(kNonceMark) && kSharedNonceMark.starts_with(kNonceMark));
-
-std::string_view NonceMarkOf(Leases::Kind kind) {
-  switch (kind) {
-    case Leases::Kind::kKept:
-      return kKeptNonceMark;
-    case Leases::Kind::kShared:
-      return kSharedNonceMark;
-    case Leases::Kind::kPlain:
-      break;
-  }
-  return kNonceMark;
-}
+static_assert(kKeptNonceMark.starts_with(kNonceMark));
 
 // Writes `mark`, and then random hexadecimal digits.
 void GenerateNonce(Randomness& randomness, std::string_view mark,
@@ -100,7 +83,7 @@ Remedies RemediesForLoss(const Round& round) {
 
 }  // namespace
 
-Lease& Leases::New(std::span<const std::string> names, milliseconds ttl, Kind kind) {
+Lease& Leases::New(std::span<const std::string> names, milliseconds ttl, bool has_keep_for) {
   const LeaseNumber number = pool_.Take();
   Lease& lease = pool_[number];
   lease.number = number;
@@ -118,7 +101,7 @@ Lease& Leases::New(std::span<const std::string> names, milliseconds ttl, Kind ki
   lease.state_ = {.ttl = ttl, .loss_margin = LossMargin(ttl)};
   ++lease.generation_;
   lease.validity_.Reset(context_.node_count());
-  GenerateNonce(context_.randomness, NonceMarkOf(kind), lease.nonce_);
+  GenerateNonce(context_.randomness, has_keep_for ? kKeptNonceMark : kNonceMark, lease.nonce_);
   return lease;
 }
 

@@ -54,11 +54,8 @@ class Leases {
   Leases(Context& context, EventReporter& report, NodeTable& nodes)
       : context_(context), event_reporter_(report), nodes_(nodes) {}
 
-  // What a lease's nonce shows: a lock with `keep_for`, a read lock or permit, or neither.
-  enum class Kind { kKept, kShared, kPlain };
-
   // Returns the record of a new attempt, with a new nonce. The caller must send a request for it.
-  Lease& New(std::span<const std::string> names, milliseconds ttl, Kind kind = Kind::kPlain);
+  Lease& New(std::span<const std::string> names, milliseconds ttl, bool has_keep_for = false);
   // Returns a lease for a lock that is known only by its release token. It may be on any node.
   Lease& NewFromToken(std::span<const std::string> names, std::string_view token, TimePoint now);
   // Makes the lease of a successful attempt a held lock, and returns its ID for the caller.

@@ -684,7 +684,9 @@ if may_evict and not has_shadows and not is_unstored then
   if is_open then
     pass = as_text(pass + 1)
   end
-  local EMPTY_TABLE = '256:0'  -- The numbers of buckets and of shadows.
+  -- include new_table
+  --   brings: BUCKETS_OF_NEW_TABLE
+  local EMPTY_TABLE = BUCKETS_OF_NEW_TABLE .. ':0'  -- The numbers of buckets and of shadows.
   local fields = {'shadows', EMPTY_TABLE, 'job_shadows', EMPTY_TABLE, 'pass', pass, 'config', config}
   if is_read_only then
     -- This client takes no locks, so it may go on without shadows if it may not write.

@@ -172,7 +172,6 @@ void WriteReleaseDeadline(const Lease& lease, const Recipient& to, ScriptCall& c
 void WriteBucketsOfLocks(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   if (!call.is_wrapped()) return;
   constexpr std::size_t kHashDigits = 7;
-  constexpr unsigned kBucketsOfNewTable = 256;
   const std::size_t locks_per_request = rounds.front()->lease().keys.size();
   const std::size_t lock_count = rounds.size() * locks_per_request;
   if (to.sha1 == nullptr) {

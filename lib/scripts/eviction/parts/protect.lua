@@ -23,8 +23,9 @@
 --           parse_shadow()
 -- include shadow_table
 --   brings: put_shadow(), save_table()
+-- include new_table
+--   brings: BUCKETS_OF_NEW_TABLE
 
-local BUCKETS_OF_NEW_TABLE = 256  -- As in admit.lua.
 local names, lock_count, table_name, field_format = keys.job_keys, 0, JOB_TABLE, JOB_BUCKET_FORMAT
 if not names then
   names, lock_count, table_name, field_format = keys.locks, #keys.locks, LOCK_TABLE, LOCK_BUCKET_FORMAT

@@ -31,7 +31,8 @@ local has_begun = false  -- Whether the lock has proved not to be evicted, and m
 
 local function change_with_shadow(change, count_change)
   local MAX_HOLDERS_WITHOUT_PAGES, MAX_LISTED_HOLDERS = 8, 256  -- As in parts/holders_shadow.lua.
-  local BUCKETS_OF_NEW_TABLE = 256
+  -- include new_table
+  --   brings: BUCKETS_OF_NEW_TABLE
   local lock_key, nonce = KEYS[2], ARGV[8]
 
   -- Step 1: before the change, check that the lock's shadow keeps its form, and that the table has room.

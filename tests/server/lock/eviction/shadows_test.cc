@@ -1,4 +1,5 @@
 // Locks and jobs survive their eviction (docs/internals/eviction.md, E1 to E11).
+#include "scripts/scripts.h"
 #include "server/lock/cluster/cluster_locks.h"
 #include "server/lock/eviction/evicting_server.h"
 
@@ -19,7 +20,7 @@ TEST_F(EvictionTest, AnEvictedLockStaysHeldWithoutAWarning) {
   Evict(server());
   EXPECT_THAT(lock.Release(), IsOk());
   EXPECT_THAT(single.Release(), IsOk());
-  EXPECT_EQ(Counts(), "256:0");
+  EXPECT_EQ(Counts(), std::to_string(core::kBucketsOfNewTable) + ":0");
   EXPECT_GT(bob_.Acquire("a").value().fence(), lock.fence());
   EXPECT_EQ(alice_.Nodes().value().at(0).warning, "");
 }

@@ -11,13 +11,6 @@
 namespace holdfast::core {
 namespace {
 
-// How long a call waits for a node that is a replica. After a failover, the node's address may soon
-// lead to the new master. After this time, the node counts as misconfigured.
-constexpr std::chrono::seconds kLongestFailover{30};
-
-// A waiting call starts its last attempt this long before its deadline.
-constexpr milliseconds kLastAttemptLeadTime{20};
-
 // How often a call that has given its kept lock back looks whether the release is confirmed.
 constexpr milliseconds kReleasePollInterval{5};
 
@@ -45,36 +38,66 @@ bool SetFencingToken(const Round& round) {
   return agreed;
 }
 
-// Whether an attempt failed because too few nodes answered. If the attempt was cut short, such a
-// failure says nothing about the lock or the nodes.
-bool LacksAnswers(Failure::Kind kind) {
-  return kind == Failure::Kind::kNoQuorum || kind == Failure::Kind::kUndecided;
-}
-
-// Returns what a call must do next, given the nodes' answers to storing its owner.
-NextAction DecideOwnerRound(const Round& round) {
-  const Verdict verdict = round.votes.verdict();
-  if (verdict == Verdict::kUndecided) return {};
-  if (verdict == Verdict::kWon) return {NextAction::Step::kProceed};
-  return NextAction::FailChangeOfNewLock(round.votes, "too few servers stored its owner");
-}
-
-// Stores the failure and the votes of an attempt in `call`. If the call gives up, its error is
-// built from them.
-void SaveFailure(Acquisition& call, Round& round, const NextAction& failure) {
-  call.failure_kind = failure.kind;
-  call.summary = failure.summary;
-  std::swap(call.votes, round.votes);
-  // The swap has left the round with stale votes. Reset them, because nodes may still answer it.
-  round.votes.Reset(call.votes.node_count(), call.votes.quorum());
-}
-
-Leases::Kind LeaseKindOf(const AcquireOptions& options) {
-  if (options.keep_for.count() > 0) return Leases::Kind::kKept;
-  return WantsSharedLock(options) ? Leases::Kind::kShared : Leases::Kind::kPlain;
-}
-
 }  // namespace
+
+// The state machine of a call, which begins in kBetweenAttempts. An attempt that fails or is
+// cancelled leads back there. Once a quorum has granted the lock, the call passes through each
+// stage from kFinalisingFence on that it needs, and then returns the lock. Most calls need none of
+// them.
+constexpr Acquirer::StageRules Acquirer::kStages[] = {
+    // No attempt is under way. The call waits until the next one is due.
+    {.stage = kBetweenAttempts,
+     .on_timer = &Acquirer::StartCheckOrAttempt,
+     .next = {kCheckingServer, kAskingWithoutQueue, kQueued, kGivingUp}},
+    // The call has failed, and only waits until the release of its kept lock is confirmed.
+    {.stage = kGivingUp, .on_timer = &Acquirer::FailAfterRelease, .next = {kGivingUp}},
+    // Before an attempt with a long `keep_for`, the server must show that it can keep the lock.
+    {.stage = kCheckingServer,
+     .on_votes = &Acquirer::DecideServerCheck,
+     .next = {kBetweenAttempts}},
+    // The attempt does not queue, so each node grants or refuses the lock at once.
+    {.stage = kAskingWithoutQueue,
+     .on_votes = &Acquirer::DecideAttempt,
+     .next = {kFinalisingFence, kSettingOwner, kRecordingRun, kKeeping, kBetweenAttempts}},
+    // Nodes that refuse the attempt put it into their queues, and may grant the lock later. Each
+    // poll replaces the attempt by a new one.
+    {.stage = kQueued,
+     .on_votes = &Acquirer::DecideQueuedAttempt,
+     .on_timer = &Acquirer::PollOrTimeOut,
+     .next = {kAskingWithoutQueue, kQueued, kRequeuing, kFinalisingFence, kSettingOwner,
+              kRecordingRun, kKeeping, kBetweenAttempts}},
+    // The call waits until QueueRequestLimiter lets it replace its attempt, and ignores all votes.
+    {.stage = kRequeuing,
+     .on_timer = &Acquirer::Requeue,
+     .next = {kAskingWithoutQueue, kQueued, kRequeuing, kBetweenAttempts}},
+    // The nodes have granted different counters, and must store the same fencing token.
+    {.stage = kFinalisingFence,
+     .on_votes = &Acquirer::DecideFenceRound,
+     .next = {kSettingOwner, kRecordingRun, kKeeping, kBetweenAttempts}},
+    // The call has its own owner, which a quorum must store.
+    {.stage = kSettingOwner,
+     .on_votes = &Acquirer::DecideOwnerRound,
+     .next = {kRecordingRun, kKeeping, kBetweenAttempts}},
+    // The lock is for a job, and a quorum must write the run record.
+    {.stage = kRecordingRun,
+     .on_votes = &Acquirer::DecideRunRecord,
+     .next = {kKeeping, kBetweenAttempts}},
+    // The call has `keep_for`, and repeats an extension until the nodes keep the lock that long.
+    {.stage = kKeeping,
+     .on_votes = &Acquirer::DecideKeepRound,
+     .next = {kKeeping, kCheckingKeptLock, kBetweenAttempts}},
+    // The kept lock must be able to survive a crash of its only server. If the call had to wait for
+    // replicas, it then extends the lock once more.
+    {.stage = kCheckingKeptLock,
+     .on_votes = &Acquirer::DecideKeptLockCheck,
+     .next = {kKeeping, kCheckingKeptLock, kBetweenAttempts}},
+};
+
+const Acquirer::StageRules& Acquirer::RulesOf(Stage stage) {
+  const StageRules& rules = kStages[std::to_underlying(stage)];
+  Assert(rules.stage == stage, "the rows are in the order of Stage");
+  return rules;
+}
 
 Acquirer::Acquirer(Engine& engine, Context& context, EventReporter& report, NodeTable& nodes,
                    Rounds& rounds, Leases& leases, Extensions& extensions, Releases& releases,
@@ -106,6 +129,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.started_at = now;
   call.deadline = options.wait.count() > 0 ? now + options.wait : context_.Deadline(now);
   call.waiting = {.name_index = names.size() == 1 ? 0 : -1};
+  call.retry = {};
   call.sharing_progress = {};
   call.run_check_progress.recorded_nonces.clear();
   call.keeping.unreleased.clear();
@@ -119,8 +143,9 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
 }
 
 void Acquirer::SetStage(Acquisition& call, Stage stage, Round* round) {
-  Assert((stage == Stage::kBetweenAttempts) == (round == nullptr),
-         "a call has no round only between attempts");
+  Assert(std::ranges::contains(RulesOf(call.stage).next, stage), "the table allows the transition");
+  Assert((stage == kBetweenAttempts || stage == kGivingUp) == (round == nullptr),
+         "a call has a round unless it is between attempts or gives up");
   call.stage = stage;
   call.round = round;
   if (round != nullptr) round->acquisition = &call;
@@ -134,7 +159,7 @@ void Acquirer::StartCheckOrAttempt(Acquisition& call, TimePoint now) {
   }
   ++call.attempts;  // A check that fails stands for the attempt.
   Round& round = survival_check_.NewRoundBeforeAttempt(call, leases_.New(call.names, /*ttl=*/{}));
-  SetStage(call, Stage::kCheckingServer, &round);
+  SetStage(call, kCheckingServer, &round);
   rounds_.Start(round, now);
 }
 
@@ -160,11 +185,11 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   // A call waits in the queue of one name at a time.
   const auto names = will_queue ? call.names.subspan(call.waiting.name_index, 1) : call.names;
   const RequestKind kind = will_queue ? RequestKind::kWait : RequestKind::kAcquire;
-  Lease& lease = leases_.New(names, options.ttl, LeaseKindOf(options));
+  Lease& lease = leases_.New(names, options.ttl, has_keep_for);
   lease.takeover.is_takeover_lock = call.purpose == LockPurpose::kTakeover;
   Round& round = rounds_.New(kind, lease, call.deadline);
   round.proposed_fence = context_.fences.ProposeForAttempt(now);
-  SetStage(call, will_queue ? Stage::kQueued : Stage::kAskingWithoutQueue, &round);
+  SetStage(call, will_queue ? kQueued : kAskingWithoutQueue, &round);
   if (WantsSharedLock(options)) permits_.PrepareAttempt(call);
   if (will_queue) queue_.Enqueue(call, now);
   lease.queue.yields_to_queue = !will_queue && queue_.YieldsToQueue(call);
@@ -189,8 +214,7 @@ void Acquirer::RecordLockBusy(Round& round, int node, const answer::LockBusy& bu
   if (round.acquisition && round.acquisition->names.size() > keys.size()) {
     view.reason = keys.name(0);
   }
-  const bool is_asking =
-      round.acquisition && round.acquisition->stage == Stage::kAskingWithoutQueue;
+  const bool is_asking = round.acquisition && round.acquisition->stage == kAskingWithoutQueue;
   if (is_asking && rounds_.confirmations().MayHaveOvertakenRelease(*round.acquisition, node)) {
     round.lease().on_nodes.has_overtaken_release = true;
   }
@@ -206,7 +230,10 @@ void Acquirer::Decide(Round& round, TimePoint now) {
   const bool is_check = round.kind() == RequestKind::kCheckRun;
   Assert(&round == &*(is_check ? call.run_check_progress.round : call.round),
          "a call knows its active rounds");
-  const NextAction next = is_check ? run_records_.DecideRunCheck(call) : DecideStage(call, now);
+  const auto on_votes = RulesOf(call.stage).on_votes;
+  if (!is_check && on_votes == nullptr) return;
+  const NextAction next =
+      is_check ? run_records_.DecideRunCheck(call) : (this->*on_votes)(call, now);
   if (next.step == NextAction::Step::kRefuseJob) {
     AbortCall(call, run_records_.RefusalOf(round), now);
   } else {
@@ -214,23 +241,12 @@ void Acquirer::Decide(Round& round, TimePoint now) {
   }
 }
 
-NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
+NextAction Acquirer::DecideServerCheck(Acquisition& call, TimePoint now) {
+  return SurvivalCheck::DecideBeforeAttempt(call, now);
+}
+
+NextAction Acquirer::DecideAttempt(Acquisition& call, TimePoint now) {
   const Round& round = *call.round;
-  if (call.stage == Stage::kRequeuing) return {};
-  if (call.stage == Stage::kQueued) {
-    const int answered = context_.node_count() - round.votes.count(Vote::kPending);
-    if (answered >= context_.quorum()) limiter_.StopCounting(call);
-    return queue_.Decide(call, now);
-  }
-  if (call.stage == Stage::kFinalisingFence) return DecideFenceRound(round);
-  if (call.stage == Stage::kSettingOwner) return DecideOwnerRound(round);
-  if (call.stage == Stage::kRecordingRun) {
-    const NodeSet unusable = nodes_.RefusingNodes({.replica_role = true, .bad_certificate = true});
-    return RunRecords::DecideRunRecord(round, unusable, nodes_.WallTime());
-  }
-  if (call.stage == Stage::kKeeping) return kept_locks_.Decide(call, now);
-  if (call.stage == Stage::kCheckingServer) return SurvivalCheck::DecideBeforeAttempt(call, now);
-  if (call.stage == Stage::kCheckingKeptLock) return survival_check_.Decide(call, now);
   // A node has refused the attempt while this client's own release of the name was still under way
   // there. A new attempt reaches the node after that release, so it can start at once (rule 16).
   if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
@@ -246,8 +262,15 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   return {NextAction::Step::kProceed};
 }
 
+NextAction Acquirer::DecideQueuedAttempt(Acquisition& call, TimePoint now) {
+  const int answered = context_.node_count() - call.round->votes.count(Vote::kPending);
+  if (answered >= context_.quorum()) limiter_.StopCounting(call);
+  return queue_.Decide(call, now);
+}
+
 // The fencing token is final only if every node that was asked has stored it (rule 3).
-NextAction Acquirer::DecideFenceRound(const Round& round) {
+NextAction Acquirer::DecideFenceRound(Acquisition& call, TimePoint) {
+  const Round& round = *call.round;
   const int confirmed = round.votes.count(Vote::kGranted);
   const int answered = context_.node_count() - round.votes.count(Vote::kPending);
   if (answered > confirmed) {
@@ -260,19 +283,35 @@ NextAction Acquirer::DecideFenceRound(const Round& round) {
   return {NextAction::Step::kProceed};
 }
 
+NextAction Acquirer::DecideOwnerRound(Acquisition& call, TimePoint) {
+  const Votes& votes = call.round->votes;
+  if (votes.verdict() == Verdict::kUndecided) return {};
+  if (votes.verdict() == Verdict::kWon) return {NextAction::Step::kProceed};
+  return NextAction::FailChangeOfNewLock(votes, "too few servers stored its owner");
+}
+
+NextAction Acquirer::DecideRunRecord(Acquisition& call, TimePoint) {
+  const NodeSet unusable = nodes_.RefusingNodes({.replica_role = true, .bad_certificate = true});
+  return RunRecords::DecideRunRecord(*call.round, unusable, nodes_.WallTime());
+}
+
+NextAction Acquirer::DecideKeepRound(Acquisition& call, TimePoint now) {
+  return kept_locks_.Decide(call, now);
+}
+
+NextAction Acquirer::DecideKeptLockCheck(Acquisition& call, TimePoint now) {
+  return survival_check_.Decide(call, now);
+}
+
 void Acquirer::OnTimer(AcquisitionNumber number, TimePoint now) {
   Acquisition& call = pool_[number];
-  if (call.is_giving_up) {
-    FailAfterRelease(call, now);
-  } else if (call.stage == Stage::kBetweenAttempts) {
-    StartCheckOrAttempt(call, now);
-  } else if (call.stage == Stage::kRequeuing) {
-    Requeue(call, now);
-  } else {
-    Assert(call.stage == Stage::kQueued, "only a waiting call has a timer");
-    const NextAction next = queue_.OnTimer(call, now);
-    CarryOutStep(call, next, now);
-  }
+  const auto on_timer = RulesOf(call.stage).on_timer;
+  Assert(on_timer != nullptr, "only a waiting call has a timer");
+  if (on_timer != nullptr) (this->*on_timer)(call, now);
+}
+
+void Acquirer::PollOrTimeOut(Acquisition& call, TimePoint now) {
+  CarryOutStep(call, queue_.OnTimer(call, now), now);
 }
 
 void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint now) {
@@ -294,13 +333,13 @@ void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint
       RepeatAttempt(call, next.start_at, now);
       break;
     case NextAction::Step::kKeepAgain:
-      StartStage(call, Stage::kKeeping, kept_locks_.NewFurtherRound(call, now), now);
+      StartStage(call, kKeeping, kept_locks_.NewFurtherRound(call, now), now);
       break;
     case NextAction::Step::kCheckAgain:
-      StartStage(call, Stage::kCheckingKeptLock, survival_check_.NewFurtherRound(call, now), now);
+      StartStage(call, kCheckingKeptLock, survival_check_.NewFurtherRound(call, now), now);
       break;
     case NextAction::Step::kFail:
-      if (AllowExtraAttempt(call, next, now)) {
+      if (retries_.AllowExtraAttempt(call, next, now)) {
         RepeatAttempt(call, now, now);
       } else {
         FailAttempt(call, next, now);
@@ -309,16 +348,14 @@ void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint
   }
 }
 
-// Most calls are complete once a quorum has granted the lock. The others still pass through some of
-// the later stages, in the order of Stage.
 void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
-  if (call.stage == Stage::kAskingWithoutQueue || call.stage == Stage::kQueued) {
+  if (call.stage == kAskingWithoutQueue || call.stage == kQueued) {
     permits_.KeepAgreedPermitSlot(round, now);
     if (context_.options.fencing) {
       const bool counters_agree = SetFencingToken(round);
       if (!counters_agree) {
-        StartStage(call, Stage::kFinalisingFence, NewFenceRound(round), now);
+        StartStage(call, kFinalisingFence, NewFenceRound(round), now);
         return;
       }
       ++context_.counters.final_in_one_round_trip;
@@ -331,19 +368,19 @@ void Acquirer::StartRemainingStage(Acquisition& call, TimePoint now) {
   const AcquireOptions& options = *call.options;
   const Round& last = *call.round;
   Lease& lease = last.lease();
-  if (call.stage < Stage::kSettingOwner && !options.owner.empty()) {
+  if (call.stage < kSettingOwner && !options.owner.empty()) {
     // The grant names the client's owner, because a handover knows no other.
     lease.owner = options.owner;
     Round& round = rounds_.New(RequestKind::kSetOwner, lease, NextRoundDeadline(last));
-    StartStage(call, Stage::kSettingOwner, round, now);
-  } else if (call.stage < Stage::kRecordingRun && options.firing) {
+    StartStage(call, kSettingOwner, round, now);
+  } else if (call.stage < kRecordingRun && options.firing) {
     Round& record = run_records_.NewRunRecordRound(call, NextRoundDeadline(last));
-    StartStage(call, Stage::kRecordingRun, record, now);
-  } else if (call.stage < Stage::kKeeping && options.keep_for.count() > 0) {
+    StartStage(call, kRecordingRun, record, now);
+  } else if (call.stage < kKeeping && options.keep_for.count() > 0) {
     Round& round = kept_locks_.NewFirstRound(call, NextRoundDeadline(last), now);
-    StartStage(call, Stage::kKeeping, round, now);
+    StartStage(call, kKeeping, round, now);
   } else if (survival_check_.IsDue(call)) {
-    StartStage(call, Stage::kCheckingKeptLock, survival_check_.NewFirstRound(call, now), now);
+    StartStage(call, kCheckingKeptLock, survival_check_.NewFirstRound(call, now), now);
   } else {
     CompleteWithLock(call, now);
   }
@@ -401,12 +438,13 @@ void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
 void Acquirer::Requeue(Acquisition& call, TimePoint now) {
   Round& old = *call.round;
   if (!limiter_.TryStartRequest(call, now)) {
-    SetStage(call, Stage::kRequeuing, &old);
+    SetStage(call, kRequeuing, &old);
     return;
   }
   rounds_.CastMissingVotes(old, now);
   const Failure::Kind kind = FailureKindOf(old.votes);
-  if (!LacksAnswers(kind) || call.attempts == 1) SaveFailure(call, old, NextAction::Fail(kind));
+  if (!LacksAnswers(kind) || call.attempts == 1)
+    Retries::SaveFailure(call, old, NextAction::Fail(kind));
   // If the new attempt cannot queue, it sets no timer, and the old timer would cut it short.
   context_.ClearTimer(Timer::kAcquisition, call.number);
   StartAttempt(call, now);
@@ -416,7 +454,7 @@ void Acquirer::Requeue(Acquisition& call, TimePoint now) {
 void Acquirer::WakeWaiters(TimePoint now) {
   if (!queue_.IsListening()) return;
   pool_.ForEach([&](AcquisitionNumber number, Acquisition& call) {
-    const bool is_waiting = call.stage == Stage::kBetweenAttempts || call.stage == Stage::kQueued;
+    const bool is_waiting = !call.round || call.stage == kQueued;
     if (!is_waiting || call.queue_request_state == QueueRequestState::kDeferred) return;
     if (!queue_.MayQueue(call)) return;
     call.waiting.poll_at = now;
@@ -425,22 +463,10 @@ void Acquirer::WakeWaiters(TimePoint now) {
 }
 
 void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
-  if (call.stage >= Stage::kKeeping) KeptLocks::OnAttemptUndone(call);
+  if (call.stage >= kKeeping) KeptLocks::OnAttemptUndone(call);
   releases_.UndoAttempt(*call.round, now);
   limiter_.StopCounting(call);
-  SetStage(call, Stage::kBetweenAttempts, nullptr);
-}
-
-bool Acquirer::AllowExtraAttempt(Acquisition& call, const NextAction& failure,
-                                 TimePoint now) const {
-  if (!LacksAnswers(failure.kind) || failure.is_final || now >= call.deadline) return false;
-  // A disposable server that has refused the attempt may be about to open again (rule 18).
-  const bool was_shut = call.round->votes.count(Vote::kQuarantined) > 0;
-  if (was_shut && nodes_.admission().is_checking_disposable_server()) return true;
-  const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
-  if ((broken - call.extra_attempt_nodes).none()) return false;
-  call.extra_attempt_nodes |= broken;
-  return true;
+  SetStage(call, kBetweenAttempts, nullptr);
 }
 
 void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint now) {
@@ -451,13 +477,12 @@ void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint no
 
 void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now) {
   Round& round = *call.round;
-  const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
-  const bool was_keeping = call.stage >= Stage::kKeeping;
+  const bool has_waited_in_queue = call.stage == kQueued && !LacksAnswers(failure.kind);
+  const bool was_keeping = call.stage >= kKeeping;
   // If the client's Pub/Sub subscriptions became ready during this attempt, the call can queue at
   // once. WakeWaiters() has skipped it, because its attempt was under way.
-  const bool can_queue_now = call.stage == Stage::kAskingWithoutQueue &&
-                             call.waiting.name_index >= 0 && queue_.IsListening() &&
-                             queue_.MayQueue(call);
+  const bool can_queue_now = call.stage == kAskingWithoutQueue && call.waiting.name_index >= 0 &&
+                             queue_.IsListening() && queue_.MayQueue(call);
   // A call that polls asks the nodes to pause their queues, which leaves the lock free for a
   // moment. So does a call for several locks that has reached the front of one queue: in a pause,
   // all the locks that it needs can be free at the same time (Q1).
@@ -466,112 +491,30 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
   round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
   UndoAttempt(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) {
-    ExtendWaitForQuarantine(call, now);
-    ExtendWaitForRestartOrFailover(call, now);
+    retries_.ExtendWaitForQuarantine(call, now);
+    retries_.ExtendWaitForRestartOrFailover(call, now);
   }
 
   // If the end of the wait cut this attempt short, the previous attempt has the more useful error.
   const bool is_time_over = now >= call.deadline;
   const bool is_informative =
       !is_time_over || has_waited_in_queue || was_keeping || failure.is_final;
-  if (is_informative || call.attempts == 1) SaveFailure(call, round, failure);
+  if (is_informative || call.attempts == 1) Retries::SaveFailure(call, round, failure);
 
   const bool may_retry = !is_time_over && !failure.is_final;
-  if (!may_retry || !ScheduleRetry(call, has_only_tried, now)) {
+  if (!may_retry || !retries_.ScheduleRetry(call, has_only_tried, now)) {
     if (now < call.survival.awaits_release_until) {
       FailAfterRelease(call, now);
     } else {
-      FailCall(call, LastFailureOf(call, failure.is_final), now);
+      FailCall(call, retries_.LastFailureOf(call, failure.is_final), now);
     }
     return;
   }
   if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
   if (event_reporter_.reports_attempts()) {
-    event_reporter_.OnAttemptFailed(call, MakeFailure(Joined(call.names), LastFailureOf(call)));
+    event_reporter_.OnAttemptFailed(call,
+                                    MakeFailure(Joined(call.names), retries_.LastFailureOf(call)));
   }
-}
-
-Failure Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten_runs) const {
-  const std::vector<std::string>& nodes = context_.options.admission.nodes;
-  if (call.summary == nullptr) return FailureOf(call.votes, nodes);
-  Failure failure = {.kind = call.failure_kind,
-                     .summary = call.summary,
-                     .votes = VotesWithReasons(call.votes, nodes)};
-  if (has_forgotten_runs) failure.refused_up_to = call.votes.refused_up_to;
-  return failure;
-}
-
-void Acquirer::ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const {
-  const AcquireOptions& options = *call.options;
-  if (!options.firing || !options.firing->waits_for_quarantine) return;
-  // Do not extend the wait a second time. A node that is found in quarantine after the original
-  // wait has lost its data again, perhaps with the record of this run. With kSkip, such a node
-  // refuses the run anyway.
-  if (options.firing->unknown == Unknown::kSkip && now > call.started_at + options.wait) return;
-  for (const int node : context_.all_nodes()) {
-    if (const auto left = nodes_.admission().QuarantineTimeLeft(node, now)) {
-      call.deadline = std::max(call.deadline, now + *left + options.wait);
-    }
-  }
-}
-
-// These quarantines begin at the first contact. If cron is the only client, its next run meets one,
-// however long ago the cause was. So a job outlasts them even if it does not wait for locks (F10).
-void Acquirer::ExtendWaitForRestartOrFailover(Acquisition& call, TimePoint now) const {
-  if (!call.options->firing) return;
-  // A server that restarts again and again must not hold the call for ever.
-  const TimePoint limit = call.started_at + call.options->wait + context_.options.admission.max_ttl;
-  if (call.outlasts_quarantine && now > limit) return;
-  const Admission& admission = nodes_.admission();
-  for (const int node : context_.all_nodes()) {
-    const std::optional<milliseconds> left = admission.QuarantineTimeLeft(node, now);
-    if (!left) continue;
-    const NodeCause cause = admission.Problem(node, now).cause;
-    if (cause != NodeCause::kRestarted && cause != NodeCause::kTrustedFailover) continue;
-    call.outlasts_quarantine = true;
-    call.deadline = std::max(call.deadline, context_.Deadline(now + *left));
-  }
-}
-
-bool Acquirer::IsRetryHopeless(const Acquisition& call, TimePoint now) const {
-  if (call.votes.HasLimitMismatch() || call.survival.is_refused) return true;
-  if (call.failure_kind == Failure::Kind::kOther) return true;  // Permission denied.
-  const AcquireOptions& options = *call.options;
-  const NodeTable::TolerableProblems tolerable = {
-      .replica_role = now < call.started_at + kLongestFailover,
-      .bad_certificate = options.wait < kWaitForever && !options.ends_at_refused_certificate};
-  const bool lacks_nodes = call.failure_kind == Failure::Kind::kMisconfigured ||
-                           call.failure_kind == Failure::Kind::kNoQuorum;
-  return lacks_nodes && call.votes.PreventsQuorum(nodes_.RefusingNodes(tolerable).count());
-}
-
-bool Acquirer::ScheduleRetry(Acquisition& call, bool has_only_tried, TimePoint now) {
-  const AcquireOptions& options = *call.options;
-  const bool is_out_of_attempts = options.max_attempts > 0 && call.attempts >= options.max_attempts;
-  const bool wants_retry = options.wait.count() > 0 && !is_out_of_attempts;
-  const bool awaits_opening =
-      call.outlasts_quarantine && call.failure_kind == Failure::Kind::kNoQuorum;
-  if (!(wants_retry || awaits_opening) || IsRetryHopeless(call, now)) return false;
-  const nanoseconds jitter = std::min(options.retry_jitter, options.retry_delay);
-  const nanoseconds delay =
-      options.retry_delay - jitter + context_.RandomTime(2 * jitter + nanoseconds(1));
-  // If the wait would end during the delay, there is a last attempt shortly before the end, which
-  // leaves some time for the answers. A call with a shorter wait still asks for its turn (Q5).
-  const TimePoint last_chance = call.deadline - kLastAttemptLeadTime;
-  if (now >= last_chance && !has_only_tried) return false;
-  const TimePoint retry_at = std::min(now + delay, last_chance);
-
-  const bool may_queue = queue_.MayQueue(call);
-  const bool is_contended =
-      call.failure_kind == Failure::Kind::kHeld || call.failure_kind == Failure::Kind::kUndecided;
-  if (is_contended && may_queue) nodes_.Subscribe(now);
-  // Queuing needs Pub/Sub subscriptions. After a first attempt they may still be under way, so the
-  // call expects to queue even if the client is not listening yet.
-  const bool will_queue = may_queue && (call.attempts == 1 || queue_.IsListening());
-  permits_.BlockReaders(call, will_queue, retry_at, now);
-  const bool queues_at_once = queue_.ChooseNameToWaitFor(call);
-  context_.SetTimer(Timer::kAcquisition, call.number, queues_at_once ? now : retry_at);
-  return true;
 }
 
 void Acquirer::Cancel(std::uint64_t call_id, TimePoint now) {
@@ -587,17 +530,17 @@ void Acquirer::CancelAll(TimePoint now) {
 
 void Acquirer::AbortCall(Acquisition& call, const Failure& failure, TimePoint now) {
   context_.ClearTimer(Timer::kAcquisition, call.number);
-  if (call.stage != Stage::kBetweenAttempts) UndoAttempt(call, now);
+  if (call.round) UndoAttempt(call, now);
   FailCall(call, failure, now);
 }
 
 // Without this wait, each such error would say that the lock may stay taken (K8).
 void Acquirer::FailAfterRelease(Acquisition& call, TimePoint now) {
-  call.is_giving_up = true;
+  SetStage(call, kGivingUp, nullptr);
   if (now < call.survival.awaits_release_until && kept_locks_.MayStayTaken(call)) {
     context_.SetTimer(Timer::kAcquisition, call.number, now + kReleasePollInterval);
   } else {
-    FailCall(call, LastFailureOf(call), now);
+    FailCall(call, retries_.LastFailureOf(call), now);
   }
 }
 

@@ -1,23 +1,25 @@
 // Acquirer: makes attempts at a lock for each Acquire call, until one succeeds or the time is over
-// (docs/internals/locks.md, rules 1 to 5). An attempt passes through the stages of
-// AcquireProgress::Stage. In each stage, the nodes' votes determine what the call does next.
+// (docs/internals/locks.md, rules 1 to 5). Each call is a state machine. The table at the top of
+// acquirer.cc lists its stages, what each waits for, and which stages may follow.
 // Owns: the pool of acquisitions, the AcquireProgress of each, and the fencing tokens of leases.
 // Calls: all other parts of the engine except Queries and Repairs.
 // Invariants:
-//   - A call has an active round unless its stage is kBetweenAttempts. Only SetStage() changes the
-//     stage and the round.
+//   - A call has an active round unless its stage is kBetweenAttempts or kGivingUp. Only SetStage()
+//     changes the stage and the round, and only as the table allows.
 //   - Each attempt has a new nonce, and a failed attempt is released (rules 4 and 5).
 //   - A call's `done` is called once, as the last step.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_
 
 #include <cstdint>
+#include <initializer_list>
 #include <span>
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
 #include "lock/core/engine/kept_locks.h"
 #include "lock/core/engine/queue_request_limiter.h"
+#include "lock/core/engine/retries.h"
 #include "lock/core/engine/run_records.h"
 #include "lock/core/engine/survival_check.h"
 #include "lock/core/engine/wait_queue.h"
@@ -49,7 +51,7 @@ class Acquirer {
   }
   // Advances the call that waits for `round`, if the votes so far allow it.
   void Decide(Round& round, TimePoint now);
-  // Starts the call's next attempt, or lets a queued call poll or time out.
+  // Advances the call whose timer has fired.
   void OnTimer(AcquisitionNumber number, TimePoint now);
   // Replaces the attempt of a queued call by a new one that keeps its position in the queue.
   void Requeue(Acquisition& call, TimePoint now);
@@ -61,16 +63,36 @@ class Acquirer {
 
  private:
   using Stage = Acquisition::Stage;
+  using enum Acquisition::Stage;
 
+  // A row of the table of stages. A stage has a handler for each event that it waits for.
+  struct StageRules {
+    Stage stage;
+    NextAction (Acquirer::*on_votes)(Acquisition& call, TimePoint now) = nullptr;
+    void (Acquirer::*on_timer)(Acquisition& call, TimePoint now) = nullptr;
+    std::initializer_list<Stage> next;  // The stages that may follow.
+  };
+  static const StageRules kStages[];
+
+  static const StageRules& RulesOf(Stage stage);
   static void SetStage(Acquisition& call, Stage stage, Round* round);
   // Calls StartAttempt(), unless the server must first show that it can keep the lock (K9).
   void StartCheckOrAttempt(Acquisition& call, TimePoint now);
   // Requests the lock under a new nonce, unless QueueRequestLimiter defers the call.
   void StartAttempt(Acquisition& call, TimePoint now);
-  // Returns what the call must do next, given the votes in its current stage.
-  NextAction DecideStage(Acquisition& call, TimePoint now);
-  // Returns what the call must do next, given the nodes' answers to storing its fencing token.
-  NextAction DecideFenceRound(const Round& round);
+
+  // Each of these returns what the call must do next, given the votes in its current stage.
+  NextAction DecideServerCheck(Acquisition& call, TimePoint now);
+  NextAction DecideAttempt(Acquisition& call, TimePoint now);
+  NextAction DecideQueuedAttempt(Acquisition& call, TimePoint now);
+  NextAction DecideFenceRound(Acquisition& call, TimePoint now);
+  NextAction DecideOwnerRound(Acquisition& call, TimePoint now);
+  NextAction DecideRunRecord(Acquisition& call, TimePoint now);
+  NextAction DecideKeepRound(Acquisition& call, TimePoint now);
+  NextAction DecideKeptLockCheck(Acquisition& call, TimePoint now);
+
+  // Lets a queued call poll or time out.
+  void PollOrTimeOut(Acquisition& call, TimePoint now);
   // Carries out the step in `next`.
   void CarryOutStep(Acquisition& call, const NextAction& next, TimePoint now);
   // After a stage has succeeded, starts the next one or gives the lock to the caller.
@@ -88,27 +110,10 @@ class Acquirer {
   void CompleteWithLock(Acquisition& call, TimePoint now);
   // Ends the current attempt, and releases its keys.
   void UndoAttempt(Acquisition& call, TimePoint now);
-  // Allows the call an extra attempt if its current attempt failed because a connection broke, and
-  // returns whether it did. Each node can cause one extra attempt, because idle connections are
-  // found broken one after another (rule 13).
-  bool AllowExtraAttempt(Acquisition& call, const NextAction& failure, TimePoint now) const;
   // Replaces the attempt by one that starts at `at`. The two count as one towards max_attempts.
   void RepeatAttempt(Acquisition& call, TimePoint at, TimePoint now);
   // Releases the failed attempt, and either schedules the next one or fails the call.
   void FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now);
-  // Returns why the call's latest attempt has failed. `has_forgotten_runs`: it failed because nodes
-  // may have lost the job's run records.
-  Failure LastFailureOf(const Acquisition& call, bool has_forgotten_runs = false) const;
-  // If the call wants a job's lock, postpones its deadline by the nodes' remaining quarantine: the
-  // time after a data loss in which they must not vote. The call itself may have revealed the loss,
-  // and a quarantine outlasts the wait of most calls (J13).
-  void ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const;
-  void ExtendWaitForRestartOrFailover(Acquisition& call, TimePoint now) const;
-  // Whether further attempts must fail too, until somebody changes a setting.
-  bool IsRetryHopeless(const Acquisition& call, TimePoint now) const;
-  // Sets the timer for the call's next attempt. Returns false if there must be no further attempt.
-  // `has_only_tried`: the call can queue, but its only attempt has not asked for that.
-  bool ScheduleRetry(Acquisition& call, bool has_only_tried, TimePoint now);
   // Releases the current attempt, if there is one, and fails the call.
   void AbortCall(Acquisition& call, const Failure& failure, TimePoint now);
   // Fails a call that has given a kept lock back, once its release is confirmed or overdue.
@@ -130,6 +135,7 @@ class Acquirer {
   Permits& permits_;
   WaitQueue& queue_;
   QueueRequestLimiter limiter_{context_};  // Limits the unanswered requests for queue entries.
+  Retries retries_{context_, nodes_, permits_, queue_};
   KeptLocks kept_locks_{context_, event_reporter_, nodes_, rounds_};
   SurvivalCheck survival_check_{context_, nodes_, rounds_};
   Pool<Acquisition, AcquisitionNumber> pool_;

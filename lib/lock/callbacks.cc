@@ -121,7 +121,7 @@ void BlockingClient::StartAcquire(Names names, AcquireOptions options, std::stop
   const std::shared_ptr<detail::IoThread> thread = thread_;
   const Client client = *client_;
   if (thread->loop()->forked()) {
-    CallOnce<absl::StatusOr<BlockingLock>>(done, net::ForkedError());
+    detail::CallOnce<absl::StatusOr<BlockingLock>>(done, net::ForkedError());
     return;
   }
   const std::shared_ptr<detail::CallbackCalls> calls = thread->callback_calls();

@@ -56,7 +56,7 @@ inline constexpr std::string_view kGuardKey = "holdfast:guard";
 // the node's Redis Cluster hash tag, or empty outside a cluster.
 inline std::string GuardKeyOf(std::string_view tag) { return std::string(tag).append(kGuardKey); }
 
-inline constexpr unsigned kBucketsOfNewTable = 256;  // As in eviction/parts/new_table.lua.
+extern const unsigned kBucketsOfNewTable;  // Its value comes from eviction/parts/new_table.lua.
 
 // Fencing counters stay below this bound, because Lua's numbers are exact only up to it.
 inline constexpr std::int64_t kFenceCounterBound = std::int64_t{1} << 53;

@@ -1,10 +1,23 @@
 # Trades the time to compile the library and the program against their speed and size. Nothing here changes behavior.
 
-# The engine is faster as one unit.
-compile_in_units(holdfast_core lib/base lib/jobs/core lib/lock/core lib/metrics lib/redis/core)
-# A linker takes a whole unit from a static library, or nothing of it. So what a lock does not need has its own
-# units. Only lib/config needs yaml-cpp.
-compile_in_units(holdfast lib/cache lib/config lib/jobs)
+# A linker takes a whole unit from a static library, or nothing of it. So what a lock does not need has its own units.
+# Each unit costs the compiler several seconds for its headers, which is why there are no more of them.
+#
+# Only code that runs for every call is optimized for speed (-O2, -O3). The rest is optimized for size (-Os).
+add_unit(holdfast_core lock_engine 3
+  lock/core/engine/ lock/core/nodes/ lock/core/key_set lock/core/names lock/core/share metrics/histogram)
+add_unit(holdfast_core lock_admission s lock/core/)
+add_unit(holdfast_core jobs_core s jobs/core/)
+add_unit(holdfast_core prometheus s metrics/)
+add_unit(holdfast_core resp 3 base/ "redis/core/(pipeline|reply|resp|script_call|slots)")
+add_unit(holdfast_core redis_core s redis/core/)
+
+add_unit(holdfast lock_admin s lock/admin/)
+add_unit(holdfast lock 2 lock/)
+add_unit(holdfast redis 2 net/ redis/)
+add_unit(holdfast cache 2 cache/)
+add_unit(holdfast jobs s jobs/)
+add_unit(holdfast config s config/)  # Only this unit needs yaml-cpp.
 
 foreach(target holdfast_core holdfast)
   # With these, --gc-sections also drops the unused functions within a unit.
@@ -16,13 +29,13 @@ endforeach()
 # Without this, gcc inlines less in a unit than in its sources alone. With -O3 it saves callers some 3 % of their
 # processor time.
 target_compile_options(holdfast_core PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=large-unit-insns=200000>)
-# Outside the core, that option and -O3 together save 2 %, and make the compiler take a third longer.
-target_compile_options(holdfast PRIVATE $<$<CONFIG:Release>:-O2>)
 
 if(TARGET holdfast_program)
-  compile_in_units(holdfast_program)
-  # The program waits more than it computes.
-  target_compile_options(holdfast_program PRIVATE $<$<CONFIG:Release>:-O1>)
+  # The program waits more than it computes. With -Og, it is smaller than with -O1, and compiles as fast as with -O0.
+  add_unit(holdfast_program program_jobs g cli/jobs/ cli/run/)
+  add_unit(holdfast_program program g cli/)
+  target_compile_options(holdfast_program PRIVATE -ffunction-sections -fdata-sections)
+  target_link_options(holdfast_program PRIVATE LINKER:--gc-sections,--as-needed)
 endif()
 
 # gcc takes a tenth less time if it rarely collects its garbage, and then needs up to 3 GB for a unit. Ninja runs two

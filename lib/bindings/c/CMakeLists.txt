@@ -26,7 +26,7 @@ function(add_c_library target)
     $<INSTALL_INTERFACE:include>)
   # One thread of the library lives as long as the process, so the library must never be unloaded.
   # The options have -Wl, because zig does not accept what CMake makes of LINKER:.
-  target_link_options(${target} PRIVATE -Wl,--version-script=${exports},-z,nodelete,--as-needed)
+  target_link_options(${target} PRIVATE -Wl,--version-script=${exports},-z,nodelete,--as-needed,--gc-sections)
   target_link_libraries(${target} PRIVATE holdfast_flags $<TARGET_LINKER_FILE:holdfast> ${ARGN} ${dependencies})
   add_dependencies(${target} holdfast)
 endfunction()

@@ -37,7 +37,7 @@ std::string WithoutRemedies(std::string line, const Remedies& remedies) {
 
 void AddRemedies(const Remedies& more, Remedies& remedies) {
   for (const std::string& remedy : more) {
-    if (std::ranges::count(remedies, remedy) == 0) remedies.push_back(remedy);
+    if (!std::ranges::contains(remedies, remedy)) remedies.push_back(remedy);
   }
 }
 

@@ -69,7 +69,7 @@ class OutageWatch : public std::enable_shared_from_this<OutageWatch> {
 }  // namespace
 
 bool IsOutage(const absl::Status& error) {
-  if (GetRedisError(error)) return std::ranges::count(kOutageCodes, ErrorCodeOf(error)) > 0;
+  if (GetRedisError(error)) return std::ranges::contains(kOutageCodes, ErrorCodeOf(error));
   return IsUnreachable(error) || (WasNotSent(error) && absl::IsResourceExhausted(error));
 }
 
@@ -84,7 +84,7 @@ bool AwaitsFirstConnection(const absl::Status& no_quorum, const Stats& stats) {
   if (std::cmp_greater(down, stats.node_downs)) return true;
   // Between its handshake and its admission, a node votes as if it were in quarantine.
   return stats.node_downs + stats.node_quarantines == 0 &&
-         std::ranges::count(failure.votes, Vote::kQuarantined, &NodeVote::vote) > 0;
+         std::ranges::contains(failure.votes, Vote::kQuarantined, &NodeVote::vote);
 }
 
 std::function<void()> UnlessAway(const CachePointer& cache, const asio::any_io_executor& strand,

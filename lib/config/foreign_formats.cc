@@ -1,7 +1,6 @@
 // The files of other tools: LoopBack's data sources, deepstream's cache, the options of node-redis,
 // and alova's storage. Each key that these packages and ioredis document has a meaning, a notice or
 // an error with its reason (docs/reference/configuration.md).
-#include <algorithm>
 #include <cstdlib>
 #include <optional>
 #include <string_view>

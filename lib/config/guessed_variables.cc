@@ -72,7 +72,7 @@ absl::Status CheckGuessedDatabase(const ClientOptions& locks) {
     const std::string variable = VariableSpelling(key);
     const std::string text = GetVariable(variable.c_str());
     if (text.empty() || logins.empty()) continue;
-    if (std::ranges::count(logins, text, database_of) > 0) continue;
+    if (std::ranges::contains(logins, text, database_of)) continue;
     return Refusal(variable, "put it into the URL, as in redis://HOST:PORT/DB");
   }
   return absl::OkStatus();

@@ -253,7 +253,7 @@ void ConfigReader::NoticeUnusedKey(const ConfigValue& entry) {
   const std::string key = "'" + entry.key + "'";
   if (overrides_.consumer != Consumer::kPackages) return Notice(entry, key + " has no effect");
   if (unused_keys_.empty()) line_of_unused_keys_ = entry.line;
-  if (std::ranges::count(unused_keys_, key) == 0) unused_keys_.push_back(key);
+  if (!std::ranges::contains(unused_keys_, key)) unused_keys_.push_back(key);
 }
 
 std::string ConfigReader::AtLine(int line, const std::string& text) const {

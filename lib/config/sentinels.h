@@ -2,7 +2,6 @@
 #ifndef HOLDFAST_CONFIG_SENTINELS_H_
 #define HOLDFAST_CONFIG_SENTINELS_H_
 
-#include <string>
 #include <string_view>
 
 #include "config/reader.h"

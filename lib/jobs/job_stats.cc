@@ -129,7 +129,7 @@ class JobSamples {
 void AddJobStates(const JobRecord& job, const std::vector<JobProblem>& problems,
                   const std::string& labels, JobSamples& samples) {
   const auto has = [&problems](JobProblem::Kind kind) {
-    return std::ranges::count(problems, kind, &JobProblem::kind) > 0;
+    return std::ranges::contains(problems, kind, &JobProblem::kind);
   };
   samples.AddFlag(JobGauge::kHealthy, labels, problems.empty());
   samples.AddFlag(JobGauge::kOverdue, labels, has(JobProblem::Kind::kOverdue));

@@ -1,5 +1,7 @@
 #include "jobs/job_table.h"
 
+#include <ranges>
+
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -86,9 +88,7 @@ std::vector<JobStats> JobTable::GetStats() const {
   const MutexLock lock(mutex_);
   std::map<std::uint64_t, JobStats> in_order;
   for (const auto& [job, entry] : entries_) in_order[entry->number] = entry->stats;
-  std::vector<JobStats> stats;
-  for (auto& [number, job_stats] : in_order) stats.push_back(std::move(job_stats));
-  return stats;
+  return in_order | std::views::values | std::views::as_rvalue | std::ranges::to<std::vector>();
 }
 
 void JobTable::Watch(Watcher watcher) {

@@ -63,7 +63,7 @@ struct Resolver::Lookup {
       if (info->ai_addrlen > address.capacity()) continue;
       address.resize(info->ai_addrlen);
       __builtin_memcpy(address.data(), info->ai_addr, info->ai_addrlen);
-      if (std::ranges::count(addresses, address) == 0) addresses.push_back(address);
+      if (!std::ranges::contains(addresses, address)) addresses.push_back(address);
     }
     if (found != nullptr) freeaddrinfo(found);
     finished.store(true);
@@ -213,7 +213,7 @@ void Dialer::OnAddresses(const std::string& error, const Resolver::Addresses& ad
 }
 
 bool Dialer::IsPreferred(const asio::ip::tcp::endpoint& address) const {
-  return std::ranges::count(choice_.last, address.address().to_string()) == 0;
+  return !std::ranges::contains(choice_.last, address.address().to_string());
 }
 
 void Dialer::TryAddress(std::size_t index) {
@@ -243,8 +243,8 @@ void Dialer::OnConnect(std::size_t index, asio::error_code error) {
     const auto failed = std::span(resolved_).first(index);
     dialed_ = {.address = connected.address().to_string(),
                .has_more = index + 1 < resolved_.size() && IsPreferred(resolved_[index + 1]),
-               .has_skipped = std::ranges::count(failed, connected.protocol(),
-                                                 &asio::ip::tcp::endpoint::protocol) > 0};
+               .has_skipped = std::ranges::contains(failed, connected.protocol(),
+                                                    &asio::ip::tcp::endpoint::protocol)};
     for (const auto& each : resolved_) dialed_.all_addresses.push_back(each.address().to_string());
   }
   if (!error) return Finish("");

@@ -61,7 +61,7 @@ std::string DescribeMismatch(const X509* certificate, const std::string& name) {
   std::vector<std::string> names = AlternativeNames(certificate);
   if (names.empty()) names = {CommonName(certificate)};
   // An address counts only in an entry of the type IP.
-  if (std::ranges::count(names, name) > 0) {
+  if (std::ranges::contains(names, name)) {
     return "its certificate has " + name +
            " as a name, but needs it as an address (subjectAltName IP:" + name + ")";
   }

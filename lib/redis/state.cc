@@ -1,7 +1,6 @@
 #include "redis/state.h"
 
 #include <asio/post.hpp>
-#include <string>
 
 #include "base/status.h"
 #include "net/async.h"

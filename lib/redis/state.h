@@ -6,7 +6,6 @@
 #include <asio/dispatch.hpp>
 #include <atomic>
 #include <memory>
-#include <string>
 #include <utility>
 #include <vector>
 

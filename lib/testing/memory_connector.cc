@@ -15,7 +15,7 @@ constexpr std::chrono::seconds kLongestReaction{30};
 // Waits until `client` reports these nodes as reachable, or as unreachable.
 absl::Status AwaitNotice(ClientState& client, std::span<const Endpoint> changed, bool reachable) {
   const auto noticed = [&](const NodeStatus& status) {
-    if (std::ranges::count(changed, status.node, &Endpoint::name) == 0) return true;
+    if (!std::ranges::contains(changed, status.node, &Endpoint::name)) return true;
     return reachable ? status.ready || status.vote == Vote::kRefused : status.vote == Vote::kDown;
   };
   const auto deadline = std::chrono::steady_clock::now() + kLongestReaction;

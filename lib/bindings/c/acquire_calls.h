@@ -12,7 +12,6 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
-#include <vector>
 
 #include "bindings/c/lock_table.h"
 #include "bindings/c/options.h"

@@ -1,9 +1,7 @@
 #include "bindings/c/errors.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "base/remedies.h"
@@ -82,7 +80,7 @@ absl::Status WithQuarantineAdvice(const absl::Status& status) {
   if (!IsNoQuorum(status)) return status;
   const Failure failure = GetFailure(status).value_or(Failure());
   const bool is_in_quarantine =
-      std::ranges::count(failure.votes, Vote::kQuarantined, &NodeVote::vote) > 0;
+      std::ranges::contains(failure.votes, Vote::kQuarantined, &NodeVote::vote);
   if (!is_in_quarantine) return status;
   return core::WithRemedies(
       status,

@@ -6,7 +6,6 @@
 
 #include <exception>
 #include <string_view>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "holdfast/admin.h"

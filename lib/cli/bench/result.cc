@@ -1,7 +1,6 @@
 #include "cli/bench/result.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "absl/time/time.h"
 #include "holdfast/version.h"

@@ -104,7 +104,7 @@ void Tally::OnReleased(int client, Time now) {
 void Tally::OnFailedAttempt(const std::string& cause, Time now) {
   if (!AdvanceTo(now)) return;
   ++result_.errors_by_cause[cause];
-  if (std::ranges::count(gap_.causes, cause) == 0) gap_.causes.push_back(cause);
+  if (!std::ranges::contains(gap_.causes, cause)) gap_.causes.push_back(cause);
 }
 
 void Tally::OnFailedCall(const std::string& kind, const std::string& cause, Time now) {

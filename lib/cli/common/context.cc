@@ -6,7 +6,6 @@
 #include <chrono>
 #include <functional>
 #include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "base/status.h"

@@ -56,13 +56,13 @@ AcquireOptions WithRestOfWait(AcquireOptions options, std::chrono::steady_clock:
 }
 
 bool LooksNew(const Inspection& inspection) {
-  return std::ranges::count(inspection.nodes, NodeCause::kFirstWait, &NodeView::cause) > 0;
+  return std::ranges::contains(inspection.nodes, NodeCause::kFirstWait, &NodeView::cause);
 }
 
 // Whether the wait will be over within seconds, so that a job need not explain it at once.
 bool IsPassingWait(const Inspection& inspection, const absl::Status& attempt) {
   const bool is_failover =
-      std::ranges::count(inspection.nodes, NodeCause::kTrustedFailover, &NodeView::cause) > 0;
+      std::ranges::contains(inspection.nodes, NodeCause::kTrustedFailover, &NodeView::cause);
   // Another host may be about to start the job. That does not last until the next poll.
   const bool is_contended = QuorumVotes(inspection) && !IsNoQuorum(attempt) &&
                             inspection.verdict.state != LockVerdict::State::kForeign;
@@ -96,7 +96,7 @@ bool IsRefused(const absl::Status& attempt) {
 bool IsRefusedByFailoverPause(const absl::Status& status) {
   const Failure failure = GetFailure(status).value_or(Failure());
   if (!IsNoQuorum(status) || failure.may_stay_taken) return false;
-  return std::ranges::count(failure.votes, NodeCause::kTrustedFailover, &NodeVote::cause) > 0;
+  return std::ranges::contains(failure.votes, NodeCause::kTrustedFailover, &NodeVote::cause);
 }
 
 // Returns why the lock is not granted. `attempt` is the error of the last attempt. `way_out`

@@ -94,7 +94,7 @@ ProgramWord FirstProgramIn(const std::string& line) {
       if (MayHideText(line.substr(0, start))) return {};
       const std::string text = line.substr(start, word.size());
       has_read_script = has_read_script || text == "." || text == "source";
-      if (std::ranges::count(kPreparingWords, text) > 0) break;
+      if (std::ranges::contains(kPreparingWords, text)) break;
       return {.text = text,
               .start = start,
               .has_exec = has_exec,
@@ -126,7 +126,7 @@ bool CanAddExec(const ProgramWord& program, const Shell& shell) {
 
 bool MentionsExec(const std::string& line) {
   const std::vector<std::string> words = absl::StrSplit(line, absl::ByAnyChar(" \t\n;&|"));
-  return std::ranges::count(words, "exec") > 0;
+  return std::ranges::contains(words, "exec");
 }
 
 }  // namespace holdfast::cli

@@ -50,7 +50,7 @@ constexpr ForeignOption kForeignOptions[] = {
 Arguments CounterpartsOf(const std::string& typed, const Arguments& options) {
   Arguments counterparts;
   for (const ForeignOption& foreign : kForeignOptions) {
-    if (typed == foreign.typed && std::ranges::count(options, foreign.meant) > 0) {
+    if (typed == foreign.typed && std::ranges::contains(options, foreign.meant)) {
       counterparts.emplace_back(foreign.meant);
     }
   }

@@ -195,7 +195,7 @@ std::vector<std::string> MastersNeedingFullCoverage(const ClientOptions& options
       continue;
     }
     for (const BlockingRedisNode& server : servers) {
-      const bool has_seat = std::ranges::count(seats, server.address, &NodeStatus::server) > 0;
+      const bool has_seat = std::ranges::contains(seats, server.address, &NodeStatus::server);
       if (has_seat && RequiresFullCoverage(server)) masters.push_back(server.address);
     }
   }

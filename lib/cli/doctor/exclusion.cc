@@ -27,7 +27,7 @@ void AddPausingMasters(std::span<const NodeStatus> group, std::size_t quorum,
     return;
   }
   for (const NodeStatus& seat : group) {
-    const bool is_listed = std::ranges::count(finding.pausing_masters, seat.server) > 0;
+    const bool is_listed = std::ranges::contains(finding.pausing_masters, seat.server);
     if (seat.server.empty() || is_listed) continue;
     if (NeedsServerForQuorum(group, seat.server, quorum)) {
       finding.pausing_masters.push_back(seat.server);
@@ -48,7 +48,7 @@ ExclusionFinding CheckExclusion(const ClientOptions& options, std::span<const No
   if (servers.empty()) return finding;
   for (const BlockingRedisNode& server : servers) {
     const bool may_replace_needed_master =
-        std::ranges::count(finding.pausing_masters, server.master) > 0;
+        std::ranges::contains(finding.pausing_masters, server.master);
     if (may_replace_needed_master && !options.node_filter(AsFilterSeesIt(server, options))) {
       finding.stopping_replicas.push_back(server.address);
     }

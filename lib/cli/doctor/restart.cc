@@ -120,7 +120,7 @@ std::string RestartAdvice(const RestartCheck& check, bool with_nodes) {
   if (check.state == RestartState::kNodes) {
     const auto waits = [](const NodeVote& node) { return node.vote == Vote::kQuarantined; };
     if (std::ranges::all_of(check.missing, waits)) return text + "\n    Wait until the nodes vote.";
-    if (std::ranges::count(check.missing, NodeCause::kTooFewReplicas, &NodeVote::cause) > 0) {
+    if (std::ranges::contains(check.missing, NodeCause::kTooFewReplicas, &NodeVote::cause)) {
       return text + "\n    Bring back the missing replicas, and wait until the nodes vote.";
     }
     if (check.on_cluster) {
@@ -188,7 +188,7 @@ void SyncJobsBeforeRestart(const BlockingClient& client, RestartCheck& check) {
   WarnAboutWaitingRuns(synced->jobs);
   for (const NodeVote& node : synced->missing) {
     // The check has found the restart safe without these nodes.
-    if (std::ranges::count(check.missing, node.node, &NodeVote::node) > 0) continue;
+    if (std::ranges::contains(check.missing, node.node, &NodeVote::node)) continue;
     if (node.vote == Vote::kDenied) {
       warn(absl::StrCat(node.node, ": ", Printable(node.reason)));
       continue;

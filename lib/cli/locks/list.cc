@@ -1,6 +1,5 @@
 // `holdfast list`: shows all locks.
 #include <algorithm>
-#include <iterator>
 #include <memory>
 #include <ranges>
 #include <string>

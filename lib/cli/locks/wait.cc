@@ -105,7 +105,7 @@ class FreeWait {
   }
 
   bool HasNodeWith(NodeCause cause) const {
-    return seen_ && std::ranges::count(seen_->nodes, cause, &NodeView::cause) > 0;
+    return seen_ && std::ranges::contains(seen_->nodes, cause, &NodeView::cause);
   }
 
   bool IsHiddenByFailoverPause() const {
@@ -154,7 +154,7 @@ class FreeWait {
       if (untrusted) failure.kind = Failure::Kind::kNoQuorum;
       const bool barred =
           untrusted || node.vote == Vote::kDenied || (node.vote == Vote::kRefused && !may_pass);
-      if (barred && std::ranges::count(seen_->nodes, node.node, &NodeView::node) > 0) {
+      if (barred && std::ranges::contains(seen_->nodes, node.node, &NodeView::node)) {
         failure.votes.push_back(VoteOf(node));
       }
     }

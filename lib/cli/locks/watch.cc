@@ -3,6 +3,7 @@
 #include <chrono>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <string>
 #include <thread>
 #include <utility>
@@ -109,9 +110,8 @@ class LockWatch {
 
   std::string TextOf(const std::vector<LockVerdict>& changes) {
     if (!json_) {
-      std::vector<std::vector<std::string>> rows;
-      for (const LockVerdict& lock : changes) rows.push_back(ChangeRow(lock));
-      return table_.Add(rows);
+      return table_.Add(changes | std::views::transform(ChangeRow) |
+                        std::ranges::to<std::vector>());
     }
     std::string lines;
     for (const LockVerdict& lock : changes) lines += JsonLine(LockAsJson(lock));

@@ -38,7 +38,7 @@ Names NamesOfLock(const Lock& lock) {
 bool ShowsMissingKey(const absl::Status& extended) {
   if (!IsLost(extended)) return false;
   const Failure failure = GetFailure(extended).value_or(Failure());
-  return std::ranges::count(failure.votes, Vote::kAbsent, &NodeVote::vote) > 0;
+  return std::ranges::contains(failure.votes, Vote::kAbsent, &NodeVote::vote);
 }
 
 }  // namespace

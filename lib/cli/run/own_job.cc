@@ -173,7 +173,7 @@ absl::Status JoinScheduledRun(RunCommand& run) {
   const std::string outer = config::GetVariable(kRunVariable);
   const std::size_t blank = outer.find(' ');
   const std::string planned = outer.substr(0, blank), name = outer.substr(blank + 1);
-  if (blank == outer.npos || std::ranges::count(run.names, name) == 0) return absl::OkStatus();
+  if (blank == outer.npos || !std::ranges::contains(run.names, name)) return absl::OkStatus();
   if (!run.once_per) return RefuseEndlessWait(run, name, planned);
   ASSIGN_OR_RETURN(const auto job, JobInProgress(run, name, planned));
   if (!job || run.names.size() > 1) return absl::OkStatus();

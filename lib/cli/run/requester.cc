@@ -52,7 +52,7 @@ std::string TimeOfRunText(absl::Time time) {
 
 // Returns why no option helps if the servers have refused --once-at as too far ahead, or else "".
 std::string WhyTooEarly(const RunCommand& run, const Failure& failure) {
-  const bool is_early = std::ranges::count(failure.votes, Vote::kLate, &NodeVote::vote) > 0;
+  const bool is_early = std::ranges::contains(failure.votes, Vote::kLate, &NodeVote::vote);
   if (!run.once_at || !is_early) return "";
   const std::chrono::milliseconds ahead = absl::ToChronoMilliseconds(*run.once_at - absl::Now());
   if (ahead <= core::kJobClockSlack) return "";

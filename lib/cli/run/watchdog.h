@@ -7,7 +7,6 @@
 #include <sys/types.h>
 
 #include <optional>
-#include <utility>
 
 #include "absl/status/statusor.h"
 #include "base/time.h"

@@ -1,7 +1,6 @@
 // Client::ListJobs, InspectJob, SyncJobs, and the calls that change a job's record.
 #include "jobs/admin/jobs.h"
 
-#include <algorithm>
 #include <set>
 #include <utility>
 

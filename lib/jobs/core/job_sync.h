@@ -5,7 +5,6 @@
 #define HOLDFAST_JOBS_CORE_JOB_SYNC_H_
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 

@@ -66,7 +66,7 @@ bool IsRefusal(const absl::Status& result) {
   if (IsRunRefused(result) || IsHeldByOther(result) || IsAlreadyRun(result)) return true;
   if (!IsNoQuorum(result)) return false;
   const std::vector<NodeVote> votes = GetFailure(result).value_or(Failure()).votes;
-  return std::ranges::count(votes, Vote::kQuarantined, &NodeVote::vote) > 0;
+  return std::ranges::contains(votes, Vote::kQuarantined, &NodeVote::vote);
 }
 
 ExplainedRefusal ExplainRefusal(const Firing& run, Failure refusal, const JobNodes& nodes,

@@ -213,7 +213,7 @@ absl::Status CheckCronDialect(absl::string_view word) {
         absl::StrCat("cron(...) and rate(...) of AWS are not supported", kCronAllowed));
   }
   const std::string name = "@" + first;
-  if (name == "@every" || std::ranges::count(kCronNicknames, name, &CronNickname::name) != 0) {
+  if (name == "@every" || std::ranges::contains(kCronNicknames, name, &CronNickname::name)) {
     return core::InvalidArgument("the @ is missing: write " + name);
   }
   return absl::OkStatus();

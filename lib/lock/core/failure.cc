@@ -275,7 +275,7 @@ Remedies RemediesOf(const std::vector<NodeVote>& votes) {
 
 bool IsFirstWait(const Failure& failure) {
   return failure.kind == Failure::Kind::kNoQuorum &&
-         std::ranges::count(failure.votes, NodeCause::kFirstWait, &NodeVote::cause) > 0;
+         std::ranges::contains(failure.votes, NodeCause::kFirstWait, &NodeVote::cause);
 }
 
 std::string QueuePositionText(const Failure& failure) {

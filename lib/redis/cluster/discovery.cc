@@ -181,7 +181,7 @@ std::string ClusterDiscovery::problems() const {
   std::vector<std::string> texts;
   for (const Asked& asked : asked_) {
     std::string text(asked.problem.message());
-    if (std::ranges::count(texts, text) == 0) texts.push_back(std::move(text));
+    if (!std::ranges::contains(texts, text)) texts.push_back(std::move(text));
   }
   return core::Joined(texts);
 }

@@ -1,9 +1,8 @@
 #include "redis/cluster/topology_reader.h"
 
 #include <algorithm>
-#include <ranges>
 #include <asio/post.hpp>
-#include <iterator>
+#include <ranges>
 #include <string>
 #include <utility>
 

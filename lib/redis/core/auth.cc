@@ -18,10 +18,8 @@ struct LoginStep {
 };
 
 bool IsTransient(std::string_view error) {
-  for (const std::string_view code : {"LOADING ", "BUSY ", "MASTERDOWN "}) {
-    if (error.starts_with(code)) return true;
-  }
-  return false;
+  return error.starts_with("LOADING ") || error.starts_with("BUSY ") ||
+         error.starts_with("MASTERDOWN ");
 }
 
 }  // namespace

@@ -3,7 +3,6 @@
 #ifndef HOLDFAST_REDIS_CORE_CLUSTER_CHECK_H_
 #define HOLDFAST_REDIS_CORE_CLUSTER_CHECK_H_
 
-#include <cstddef>
 #include <memory>
 #include <optional>
 

@@ -53,7 +53,7 @@ absl::StatusOr<std::vector<Endpoint>> CheckSentinelGroup(const SentinelGroup& gr
     if (sentinel->database != 0) {
       return refuse("the Sentinel " + name + " has no databases: set the group's `database`");
     }
-    if (std::ranges::count(sentinels, name, &Endpoint::name) > 0) {
+    if (std::ranges::contains(sentinels, name, &Endpoint::name)) {
       return refuse("the Sentinel " + name + " is given twice");
     }
     sentinels.push_back(*std::move(sentinel));
@@ -83,7 +83,7 @@ MasterVote::MasterVote(std::string group, std::size_t sentinels)
 void MasterVote::Add(absl::StatusOr<GroupView> answer) {
   if (!answer.ok()) return errors_.push_back(answer.status());
   const std::string& id = answer->sentinel_id;
-  if (id.empty() || std::ranges::count(views_, id, &GroupView::sentinel_id) == 0) {
+  if (id.empty() || !std::ranges::contains(views_, id, &GroupView::sentinel_id)) {
     return views_.push_back(*std::move(answer));
   }
   --sentinels_;  // F6: it is listed under two names.

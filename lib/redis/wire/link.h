@@ -6,7 +6,6 @@
 #include <asio/any_io_executor.hpp>
 #include <asio/error_code.hpp>
 #include <asio/steady_timer.hpp>
-#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>

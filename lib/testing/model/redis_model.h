@@ -3,7 +3,6 @@
 #ifndef HOLDFAST_TESTING_MODEL_REDIS_MODEL_H_
 #define HOLDFAST_TESTING_MODEL_REDIS_MODEL_H_
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <limits>

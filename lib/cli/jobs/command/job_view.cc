@@ -72,7 +72,7 @@ JobView::JobView(const JobRecord& job, const JobsReading& reading)
 }
 
 bool JobView::Has(JobProblem::Kind kind) const {
-  return std::ranges::count(problems, kind, &JobProblem::kind) > 0;
+  return std::ranges::contains(problems, kind, &JobProblem::kind);
 }
 
 const JobOutcome* JobView::LastAttempt() const {

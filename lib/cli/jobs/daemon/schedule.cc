@@ -1,7 +1,6 @@
 // `holdfast schedule`: a crontab for many hosts.
 #include <algorithm>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 

@@ -130,7 +130,7 @@ bool IsLikeUserName(std::string_view word) {
 }
 
 bool IsKnownUser(const std::string& name) {
-  if (std::ranges::count(kUsualUsers, absl::AsciiStrToLower(name)) > 0) return true;
+  if (std::ranges::contains(kUsualUsers, absl::AsciiStrToLower(name))) return true;
   std::vector<char> buffer(16 << 10);
   passwd entry{};
   passwd* found = nullptr;
@@ -140,7 +140,7 @@ bool IsKnownUser(const std::string& name) {
 
 bool IsKnownProgram(const std::string& name, const std::string& path) {
   const std::vector<std::string> folders = absl::StrSplit(path, ':', absl::SkipEmpty());
-  return std::ranges::count(kShellWords, name) > 0 ||
+  return std::ranges::contains(kShellWords, name) ||
          std::ranges::any_of(folders, [&](const std::string& folder) {
            return access(absl::StrCat(folder, "/", name).c_str(), X_OK) == 0;
          });

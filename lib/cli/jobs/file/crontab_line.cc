@@ -58,7 +58,7 @@ bool IsTimeField(std::string_view word) {
   };
   if (word.find_first_of("0123456789*?") == 0) return consists_of("0123456789*?/,-#L");
   const std::string_view days[] = {"MON", "TUE", "WED", "THU", "FRI", "SAT", "SUN"};
-  return std::ranges::count(days, word.substr(0, 3)) > 0 && consists_of("ADEFHILMNORSTUW,-#12345");
+  return std::ranges::contains(days, word.substr(0, 3)) && consists_of("ADEFHILMNORSTUW,-#12345");
 }
 
 // Whether the word is such as 30m, 30min or 30, and no program such as 7z.

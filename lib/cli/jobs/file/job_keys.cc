@@ -1,6 +1,5 @@
 #include "cli/jobs/file/job_keys.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"

@@ -127,7 +127,7 @@ ProgramOfLine FindProgramOf(std::string_view line) {
     // The next words belong to the value, which may be a secret.
     if (is_assignment && IsUnfinished(word.substr(word.find('=')))) break;
     const std::string_view name = is_assignment ? "" : FileNameIn(word);
-    preparing = preparing || std::ranges::count(kPreparations, name) > 0;
+    preparing = preparing || std::ranges::contains(kPreparations, name);
     if (!preparing && IsProgramName(name)) {
       program.name = name.substr(0, kLongestProgramName);
       const bool is_redirection = previous.ends_with('<') || previous.ends_with('>');

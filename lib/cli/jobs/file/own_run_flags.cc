@@ -83,7 +83,7 @@ CallWords::const_iterator FindProgramWord(const CallWords& words) {
       continue;
     }
     const std::string name = ProgramFileName(*word);
-    if (std::ranges::count(kCallPrefixes, name) == 0) return word;
+    if (!std::ranges::contains(kCallPrefixes, name)) return word;
     lock_file_follows = name == "flock";
   }
   return words.end();

@@ -4,7 +4,6 @@
 #ifndef HOLDFAST_LOCK_CORE_CONNECTIONS_NODE_CONNECTION_H_
 #define HOLDFAST_LOCK_CORE_CONNECTIONS_NODE_CONNECTION_H_
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>

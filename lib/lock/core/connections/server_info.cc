@@ -187,7 +187,7 @@ bool ParseInfo(std::string_view text, ServerInfo& into) {
 }
 
 bool IsAcknowledged(WarningKind kind, std::span<const std::string> acknowledged) {
-  return std::ranges::count(acknowledged, kWarningNames[static_cast<int>(kind)]) > 0;
+  return std::ranges::contains(acknowledged, kWarningNames[static_cast<int>(kind)]);
 }
 
 std::string AcknowledgementOf(WarningKind kind, SettingStyle style) {
@@ -208,7 +208,7 @@ Explanation WarningUnlessAcknowledged(WarningKind kind, Explanation warning,
 
 absl::Status CheckWarningNames(std::span<const std::string> names) {
   for (const std::string& name : names) {
-    if (std::ranges::count(kWarningNames, name) > 0) continue;
+    if (std::ranges::contains(kWarningNames, name)) continue;
     return InvalidArgument(
         absl::StrCat("acknowledged warnings: \"", Printable(name, kMaxShownWarningNameBytes),
                      "\" is no warning; the names are ", absl::StrJoin(kWarningNames, ", ")));

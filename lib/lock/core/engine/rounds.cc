@@ -87,7 +87,7 @@ bool Rounds::MayAwaitReconnect(const Round& round) const {
   constexpr RequestKind kNeverDelayed[] = {
       RequestKind::kRelease,  RequestKind::kFinish,    RequestKind::kEndRun, RequestKind::kFinalise,
       RequestKind::kSetOwner, RequestKind::kRecordRun, RequestKind::kKeep};
-  return std::ranges::count(kNeverDelayed, round.kind()) == 0;
+  return !std::ranges::contains(kNeverDelayed, round.kind());
 }
 
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {

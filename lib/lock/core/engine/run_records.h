@@ -8,8 +8,6 @@
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_RUN_RECORDS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_RUN_RECORDS_H_
 
-#include <string>
-
 #include "lock/core/engine/releases.h"
 
 namespace holdfast::core {

@@ -174,43 +174,44 @@ void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
 
 // Returns how long before this connection another server last served at the node's address.
 milliseconds TimeSincePreviousServer(const GuardState& node) {
-  return std::chrono::ceil<milliseconds>(node.connected_at - node.previous_server_served_at);
+  return std::chrono::ceil<milliseconds>(node.connection.connected_at -
+                                         node.history.previous_server_served_at);
 }
 
 // The times are rounded so that a mere restart never looks like a move between two servers.
 bool RanBesidePreviousServer(const GuardState& node) {
-  if (node.previous_server_served_at == kLongAgo) return false;
-  const std::chrono::seconds least_uptime(node.handshake.info.uptime_s - 1);
+  if (node.history.previous_server_served_at == kLongAgo) return false;
+  const std::chrono::seconds least_uptime(node.info().uptime_s - 1);
   return least_uptime > TimeSincePreviousServer(node);
 }
 
 // Lets a read-only client use an empty, disposable server, as it uses one that is declared new.
 void AssumeNeverLocked(GuardState& node) {
-  node.was_guard_read = true;
-  node.is_guard_info_current = true;
-  node.had_metadata = false;
-  node.has_shadows = false;
-  node.config_mismatch.clear();
-  node.request_problem = {};
-  node.pass = kPlaceholderPass;
-  node.quarantine_cause = QuarantineCause::kWaivedForNewServer;
+  node.connection.was_guard_read = true;
+  node.connection.is_guard_info_current = true;
+  node.history.had_metadata = false;
+  node.history.has_shadows = false;
+  node.connection.config_mismatch.clear();
+  node.connection.request_problem = {};
+  node.answer.pass = kPlaceholderPass;
+  node.answer.quarantine_cause = QuarantineCause::kWaivedForNewServer;
 }
 
 // admit.lua uses these values to detect lost data. The same loss must not cause a second
 // quarantine.
 void ForgetEvidenceOfLoss(GuardState& node) {
-  node.largest_counter_seen = 0;
-  node.open_node_quarantine_end.clear();
-  node.previous_server_served_at = kLongAgo;
+  node.history.largest_counter_seen = 0;
+  node.history.open_node_quarantine_end.clear();
+  node.history.previous_server_served_at = kLongAgo;
 }
 
 // Sets the arguments from which admit.lua decides whether the node's address has moved.
 void SetPreviousServerArguments(const GuardState& node, AdmitArguments& arguments) {
-  if (node.previous_server_served_at == kLongAgo) return;
+  if (node.history.previous_server_served_at == kLongAgo) return;
   arguments.previous_server_unix_ms =
-      node.handshake.unix_ms - TimeSincePreviousServer(node).count();
+      node.handshake().unix_ms - TimeSincePreviousServer(node).count();
   arguments.ran_beside_previous_server = RanBesidePreviousServer(node);
-  arguments.previous_server_identity = node.previous_server_identity;
+  arguments.previous_server_identity = node.history.previous_server_identity;
 }
 
 }  // namespace
@@ -235,32 +236,33 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
     guard_keys_[index] = GuardKeyOf(handshake.needs_one_slot ? kOneSlotTag : "");
     RecordServerChangeAtAddress(index, handshake, now);
   }
-  node.connected = true;
-  node.handshake = handshake;
-  node.connected_at = now;
+  node.connection.is_up = true;
+  node.connection.handshake = handshake;
+  node.connection.connected_at = now;
   // If the address has moved to an empty server, its guard will not show that.
   if (RanBesidePreviousServer(node)) waiver_.SuspendUntil(now + options_.max_ttl);
   waiver_.OnConnected(handshake.info, now);
 
   const std::uint32_t incarnations_before = incarnations_seen_;
-  node.incarnation = AssignIncarnation(index, handshake.info.run_id);
+  node.history.incarnation = AssignIncarnation(index, handshake.info.run_id);
   // Ending a quarantine needs the fencing counters of enough distinct servers. A new run_id may
   // belong to a restarted server that has already reported its counter as another node. The
   // counters read so far could include that server twice, so all are read again.
   if (incarnations_seen_ > incarnations_before) opening_policy_.RestartCounterReread(now);
 
-  node.run_id = handshake.info.run_id;
-  node.server = handshake.server;
+  node.history.run_id = handshake.info.run_id;
+  node.history.server = handshake.server;
   // A server without a run_id always counts as the same process (see MissingRunIdRefusal).
-  node.server_identity = node.run_id.empty() ? kIdOfUnknownServer : node.run_id;
+  node.history.server_identity =
+      node.history.run_id.empty() ? kIdOfUnknownServer : node.history.run_id;
   // A server that became a replica and then a master again has the data of another server, but
   // still its own run_id. The replication offset makes it count as a different server.
   if (!handshake.info.promotion_offset.empty()) {
-    node.server_identity += ":" + handshake.info.promotion_offset;
+    node.history.server_identity += ":" + handshake.info.promotion_offset;
   }
   UpdateRefusals();
   const auto is_master = [](const Node& each) {
-    return each.connected && !each.is_refused_by_handshake;
+    return each.is_connected() && !each.connection.is_refused_by_handshake;
   };
   if (std::ranges::count_if(nodes_, is_master) >= options_.quorum) waits_for_masters_ = false;
 }
@@ -270,18 +272,19 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
 std::uint32_t Admission::AssignIncarnation(int index, const std::string& run_id) {
   if (options_.is_single_cluster) return index + 1;
   for (const Node& node : nodes_) {
-    if (node.incarnation != 0 && node.run_id == run_id) return node.incarnation;
+    if (node.history.incarnation != 0 && node.history.run_id == run_id)
+      return node.history.incarnation;
   }
   ++incarnations_seen_;
   return incarnations_seen_;
 }
 
 void Admission::RecordSlotServerChange(Node& node, const HandshakeResult& handshake) {
-  if (node.run_id.empty() || node.run_id == handshake.info.run_id) return;
-  if (node.server == handshake.server) {
-    node.server_change = "its server was restarted and may have lost locks";
+  if (node.history.run_id.empty() || node.history.run_id == handshake.info.run_id) return;
+  if (node.history.server == handshake.server) {
+    node.history.server_change = "its server was restarted and may have lost locks";
   } else {
-    node.server_change = "its slot has moved to another server";
+    node.history.server_change = "its slot has moved to another server";
   }
 }
 
@@ -291,52 +294,29 @@ void Admission::RecordSlotServerChange(Node& node, const HandshakeResult& handsh
 void Admission::RecordServerChangeAtAddress(int index, const HandshakeResult& handshake,
                                             TimePoint now) {
   Node& node = nodes_[index];
-  if (node.run_id != handshake.info.run_id) {
-    if (node.last_served_at > node.previous_server_served_at) {
-      node.previous_server_served_at = node.last_served_at;
-      node.previous_server_identity = node.server_identity;
+  if (node.history.run_id != handshake.info.run_id) {
+    if (node.history.last_served_at > node.history.previous_server_served_at) {
+      node.history.previous_server_served_at = node.history.last_served_at;
+      node.history.previous_server_identity = node.history.server_identity;
     }
     // If another configured node leads to the old or the new server, the locks on that server are
     // not lost, and so the change is not reported as a move.
     const auto leads_to_either_server = [&](const Node& other) {
-      if (&other == &node || other.run_id.empty()) return false;
-      return other.run_id == node.run_id || other.run_id == handshake.info.run_id;
+      if (&other == &node || other.history.run_id.empty()) return false;
+      return other.history.run_id == node.history.run_id ||
+             other.history.run_id == handshake.info.run_id;
     };
     if (std::ranges::any_of(nodes_, leads_to_either_server)) {
-      node.previous_server_served_at = kLongAgo;
-      node.open_node_quarantine_end.clear();
+      node.history.previous_server_served_at = kLongAgo;
+      node.history.open_node_quarantine_end.clear();
     }
   }
-  if (!handshake.info.replica) node.last_served_at = now;
+  if (!handshake.info.replica) node.history.last_served_at = now;
 }
 
-// Resets all that is known about the node, except for the members that outlast a connection.
 void Admission::OnDisconnected(int index) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
-  Node& node = nodes_[index];
-  Node history;
-  history.run_id = std::move(node.run_id);
-  history.incarnation = node.incarnation;
-  history.server = std::move(node.server);
-  history.server_identity = std::move(node.server_identity);
-  history.server_change = std::move(node.server_change);
-  history.had_metadata = node.had_metadata;
-  history.has_shadows = node.has_shadows;
-  history.largest_counter_seen = node.largest_counter_seen;
-  history.open_node_quarantine_end = std::move(node.open_node_quarantine_end);
-  history.last_served_at = node.last_served_at;
-  history.previous_server_served_at = node.previous_server_served_at;
-  history.previous_server_identity = std::move(node.previous_server_identity);
-  history.has_first_check_ended = node.has_first_check_ended;
-  history.had_our_fingerprint = node.had_our_fingerprint;
-  history.last_mismatch = std::move(node.last_mismatch);
-  history.other_fingerprint = std::move(node.other_fingerprint);
-  history.other_max_ttl = node.other_max_ttl;
-  history.quarantine_end_text = std::move(node.quarantine_end_text);
-  history.quarantine_ends_at = node.quarantine_ends_at;
-  history.exclusion = std::move(node.exclusion);
-  history.why_unreachable = std::move(node.why_unreachable);
-  node = std::move(history);
+  nodes_[index] = {.history = std::move(nodes_[index].history)};
   reconfiguration_.Remove(index);
   UpdateRefusals();
 }
@@ -344,27 +324,27 @@ void Admission::OnDisconnected(int index) {
 void Admission::OnNotOpen(int index) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  node.is_guard_info_current = false;
-  node.had_metadata = true;
+  node.connection.is_guard_info_current = false;
+  node.history.had_metadata = true;
   // The answer to a pending request may describe the node's earlier state, so it is ignored.
-  node.request_sent_at = kLongAgo;
+  node.connection.request_sent_at = kLongAgo;
 }
 
 void Admission::OnEvictionPolicyChanged(int index, std::string policy) {
   Node& node = nodes_[index];
-  node.handshake.info.maxmemory_policy = std::move(policy);
-  node.has_new_eviction_policy = true;
+  node.connection.handshake.info.maxmemory_policy = std::move(policy);
+  node.connection.has_new_eviction_policy = true;
 }
 
 void Admission::SetWatchState(int index, WatchState state) {
-  nodes_[index].watch_state = state;
+  nodes_[index].connection.watch_state = state;
   UpdateVoters();
 }
 
 // --- Agreement on the stored configuration ------------------------------------------------------
 
 void Admission::OnFirstCheckEnded(int index) {
-  nodes_[index].has_first_check_ended = true;
+  nodes_[index].history.has_first_check_ended = true;
   UpdateClusterAgreement();
 }
 
@@ -376,17 +356,21 @@ void Admission::UpdateClusterAgreement() {
   const auto is_true_of_majority = [&](auto predicate) {
     return std::ranges::count_if(nodes_, predicate) > node_count() / 2;
   };
-  const auto has_other_config = [](const Node& node) { return !node.last_mismatch.empty(); };
+  const auto has_other_config = [](const Node& node) {
+    return !node.history.last_mismatch.empty();
+  };
+  const auto has_our_config = [](const Node& node) { return node.history.had_our_fingerprint; };
+  const auto was_checked = [](const Node& node) { return node.history.has_first_check_ended; };
   const bool is_refused = is_true_of_majority(has_other_config);
   WitnessState state;
   if (is_refused) {
     const Node& witness = *std::ranges::find_if(nodes_, has_other_config);
-    state.refusal = witness.last_mismatch;
-    state.cause = MismatchCause(witness.other_fingerprint, options_.fingerprint);
+    state.refusal = witness.history.last_mismatch;
+    state.cause = MismatchCause(witness.history.other_fingerprint, options_.fingerprint);
   } else {
-    state.has_agreed = witness_state_.has_agreed || is_true_of_majority(&Node::had_our_fingerprint);
+    state.has_agreed = witness_state_.has_agreed || is_true_of_majority(has_our_config);
   }
-  const bool were_all_checked = std::ranges::all_of(nodes_, &Node::has_first_check_ended);
+  const bool were_all_checked = std::ranges::all_of(nodes_, was_checked);
   state.is_check_complete =
       witness_state_.is_check_complete || state.has_agreed || is_refused || were_all_checked;
   witness_state_ = std::move(state);
@@ -399,10 +383,10 @@ void Admission::SetWitnesses(const WitnessState& witness_state) {
   if (is_new_agreement) {
     // The cluster has just accepted our configuration, so each node is checked again at once.
     for (Node& node : nodes_) {
-      node.is_guard_info_current = false;
-      node.request_sent_at = kLongAgo;
-      node.retry_at = kLongAgo;
-      node.request_problem = {};
+      node.connection.is_guard_info_current = false;
+      node.connection.request_sent_at = kLongAgo;
+      node.connection.retry_at = kLongAgo;
+      node.connection.request_problem = {};
     }
   }
   if (WaitsForWitnesses()) reconfiguration_.RemoveAll();
@@ -418,9 +402,9 @@ Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
   if (request == Request::kNone) return request;
   Node& node = nodes_[index];
   reconfiguration_.Remove(index);
-  node.has_new_eviction_policy = false;
-  node.pending_request = request;
-  node.request_sent_at = now;
+  node.connection.has_new_eviction_policy = false;
+  node.connection.pending_request = request;
+  node.connection.request_sent_at = now;
   return request;
 }
 
@@ -428,18 +412,19 @@ Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
 // configuration still gets requests, because it may be reconfigured.
 bool Admission::MayUseGuard(int index) const {
   const Node& node = nodes_[index];
-  if (!node.connected) return false;
-  return !node.is_refused_by_handshake && !WaitsForWitnesses() && !waits_for_masters_;
+  if (!node.is_connected()) return false;
+  return !node.connection.is_refused_by_handshake && !WaitsForWitnesses() && !waits_for_masters_;
 }
 
 Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   if (reconfiguration_.IsDueOn(index)) return Request::kReconfigure;
-  if (now < node.retry_at) return Request::kNone;
+  if (now < node.connection.retry_at) return Request::kNone;
   if (waiver_.is_due()) return Request::kWaive;
   if (!node.has_usable_guard_info()) return Request::kAdmit;
-  if (node.has_new_eviction_policy) return Request::kAdmit;
-  if (node.request_sent_at < opening_policy_.counter_reread_started_at()) return Request::kAdmit;
+  if (node.connection.has_new_eviction_policy) return Request::kAdmit;
+  if (node.connection.request_sent_at < opening_policy_.counter_reread_started_at())
+    return Request::kAdmit;
   if (opening_policy_.ShouldEndQuarantine(index)) return Request::kOpen;
   if (now >= NextPeriodicReadAt(index)) return Request::kAdmit;
   return Request::kNone;
@@ -450,19 +435,20 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
 // they are polled.
 TimePoint Admission::NextPeriodicReadAt(int index) const {
   const Node& node = nodes_[index];
-  const TimePoint last_read_at = node.request_sent_at;
-  if (node.quarantine_cause == QuarantineCause::kWaivedForNewServer) {
+  const TimePoint last_read_at = node.connection.request_sent_at;
+  if (node.answer.quarantine_cause == QuarantineCause::kWaivedForNewServer) {
     return last_read_at + kGuardPollInterval;
   }
-  if (node.quarantine_cause == QuarantineCause::kEmpty || node.is_unstored) {
+  if (node.answer.quarantine_cause == QuarantineCause::kEmpty || node.answer.is_unstored) {
     return last_read_at + kFirstWaitPollInterval;
   }
   // Another client may end this wait (rule 18).
-  if (options_.disposability != Disposability::kNotPossible && MayBeWaived(node.quarantine_cause)) {
+  if (options_.disposability != Disposability::kNotPossible &&
+      MayBeWaived(node.answer.quarantine_cause)) {
     return last_read_at + kFirstWaitPollInterval;
   }
   if (AreOwnNodesWitnesses()) return last_read_at + kClusterConfigPollInterval;
-  if (node.handshake.durable && !IsSeat(index)) return last_read_at + kDurableRecheckInterval;
+  if (node.handshake().durable && !IsSeat(index)) return last_read_at + kDurableRecheckInterval;
   if (ShouldRecordKeyPrefix()) return last_read_at + kPrefixRefreshInterval;
   return kNever;
 }
@@ -472,9 +458,10 @@ TimePoint Admission::next_timer() const {
   for (int i = 0; i < node_count(); ++i) {
     if (!MaySendRequestTo(i)) continue;
     const Node& node = nodes_[i];
-    const bool awaits_retry = !node.is_guard_info_current || !node.config_mismatch.empty();
-    if (awaits_retry) next = std::min(next, node.retry_at);
-    next = std::min(next, std::max(NextPeriodicReadAt(i), node.retry_at));
+    const bool awaits_retry =
+        !node.connection.is_guard_info_current || !node.connection.config_mismatch.empty();
+    if (awaits_retry) next = std::min(next, node.connection.retry_at);
+    next = std::min(next, std::max(NextPeriodicReadAt(i), node.connection.retry_at));
     next = std::min(next, opening_policy_.RereadDueAt(node));
   }
   return next;
@@ -489,12 +476,12 @@ void Admission::WriteRequest(int index, Request request, std::int64_t unix_ms, T
     return;
   }
   // admit.lua and open.lua have the same first two arguments.
-  call.Argument(nodes_[index].server_identity);
+  call.Argument(nodes_[index].history.server_identity);
   call.Argument(reconfigures ? options_.fingerprint : fingerprint_);
   if (request == Request::kOpen) {
     // This client's clock may be wrong by years, which would use up the range of the counters.
     const std::int64_t latest_ms =
-        FloorMs(now + std::chrono::days(1)) + nodes_[index].handshake.clock_offset_ms;
+        FloorMs(now + std::chrono::days(1)) + nodes_[index].handshake().clock_offset_ms;
     WriteOpenArguments(index, std::min(unix_ms, latest_ms), call);
   } else {
     WriteAdmitArguments(index, reconfigures, unix_ms, now, call);
@@ -517,7 +504,7 @@ void Admission::WriteOpenArguments(int index, std::int64_t unix_ms, ScriptCall& 
   // flagged node when they compute such a bound for another node.
   const milliseconds may_lack_counters_for =
       opening_policy_.IsCounterFloorCertain(index) ? milliseconds(0) : QuarantineLength(index);
-  call.Argument(nodes_[index].quarantine_end_text);
+  call.Argument(nodes_[index].history.quarantine_end_text);
   // Lost counters were times by the clients' clocks. open.lua also allows for the node's own clock.
   call.Argument(std::max(opening_policy_.CounterFloor(), unix_ms * 1'000));
   call.Argument(may_lack_counters_for.count());
@@ -526,13 +513,13 @@ void Admission::WriteOpenArguments(int index, std::int64_t unix_ms, ScriptCall& 
 void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t unix_ms,
                                     TimePoint now, ScriptCall& call) const {
   const Node& node = nodes_[index];
-  const HandshakeResult& handshake = node.handshake;
+  const HandshakeResult& handshake = node.handshake();
   const ServerInfo& info = handshake.info;
   // A server's uptime and persistence prove nothing about data that came from another server. That
   // is possible in a cluster, on a promoted replica, and in any check but the first on a
   // connection, because the data may have been replaced since the handshake.
   const bool may_have_foreign_data =
-      IsSeat(index) || node.was_guard_read || !info.promotion_offset.empty();
+      IsSeat(index) || node.connection.was_guard_read || !info.promotion_offset.empty();
   const std::int64_t least_uptime_s = LeastUptime(info).count();
 
   AdmitArguments arguments;
@@ -543,30 +530,33 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   arguments.trusts_persistence = options_.trust_persistence && handshake.durable &&
                                  !may_have_foreign_data && !info.was_clock_set_back;
   arguments.is_new_installation = options_.new_installation;
-  arguments.has_had_data = node.had_metadata || info.flushed || info.evicted;
+  arguments.has_had_data = node.history.had_metadata || info.flushed || info.evicted;
   arguments.reconfigures = reconfigures;
   // Only the first check on a connection reports whether the server is durable. That setting may
   // change later, and a client with a more recent handshake may have stored the new value.
-  if (!node.was_guard_read) arguments.is_durable = handshake.durable;
-  arguments.largest_counter_seen = node.largest_counter_seen;
+  if (!node.connection.was_guard_read) arguments.is_durable = handshake.durable;
+  arguments.largest_counter_seen = node.history.largest_counter_seen;
   arguments.client_unix_ms = unix_ms;
-  if (node.quarantine_ends_at <= now) arguments.elapsed_quarantine_end = node.quarantine_end_text;
+  if (node.history.quarantine_ends_at <= now)
+    arguments.elapsed_quarantine_end = node.history.quarantine_end_text;
   if (reconfigures) arguments.replaced_max_ttl = reconfiguration_.replaced_max_ttl();
   // If a seat's guard had an overlap, version 1.5.0 would start a new master's quarantine again.
   if (!IsSeat(index)) {
     arguments.master_overlap = handshake.overlap;
-    arguments.was_overlap_just_read = handshake.min_replicas.has_value() && !node.was_guard_read;
+    arguments.was_overlap_just_read =
+        handshake.min_replicas.has_value() && !node.connection.was_guard_read;
   }
   if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
   arguments.is_read_only = options_.is_read_only;
-  arguments.open_node_quarantine_end = node.open_node_quarantine_end;
+  arguments.open_node_quarantine_end = node.history.open_node_quarantine_end;
   SetPreviousServerArguments(node, arguments);
   if (ShouldRecordKeyPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
   arguments.may_evict_keys = info.may_evict_keys();
   arguments.trusts_failover = TrustsFailover(index);
-  if (info.was_replica() && !node.was_guard_read) arguments.replica_uptime_s = least_uptime_s;
-  const bool was_admitted = node.was_guard_read && node.had_our_fingerprint;
-  arguments.may_identity_be_outdated = was_admitted && !node.is_info_hidden_from_scripts;
+  if (info.was_replica() && !node.connection.was_guard_read)
+    arguments.replica_uptime_s = least_uptime_s;
+  const bool was_admitted = node.connection.was_guard_read && node.history.had_our_fingerprint;
+  arguments.may_identity_be_outdated = was_admitted && !node.answer.is_info_hidden_from_scripts;
   AppendAdmitArguments(arguments, call);
 }
 
@@ -575,8 +565,8 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
 void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  const Request request = std::exchange(node.pending_request, Request::kNone);
-  const bool is_outdated = node.request_sent_at == kLongAgo;
+  const Request request = std::exchange(node.connection.pending_request, Request::kNone);
+  const bool is_outdated = node.connection.request_sent_at == kLongAgo;
   if (is_outdated) return;
   const std::string_view kind = answer.at(GuardReply::kKind).text();
   if (kind == "MISMATCH" && AdoptStoredAddress(answer.at(GuardReply::kStoredFingerprint).text())) {
@@ -585,19 +575,20 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   }
   if (request == Request::kWaive) {
     waiver_.OnAnswer(node, answer);
-    node.is_guard_info_current = false;
+    node.connection.is_guard_info_current = false;
     return;
   }
   if (kind == "SHUT") {
     // open.lua could not end the quarantine, because the server has restarted or lost its data.
-    node.is_guard_info_current = false;
-    node.retry_at = now + kGuardPollInterval;
+    node.connection.is_guard_info_current = false;
+    node.connection.retry_at = now + kGuardPollInterval;
   } else if (kind == "MISMATCH") {
     ReadMismatchAnswer(index, answer, now);
   } else if (kind == "STATE" && IsValidStateAnswer(answer)) {
     // Only admit.lua reports whether the guard has shadows. Another client may have turned them on
     // since then, which changes the configuration's ID (E1).
-    if (request == Request::kOpen && answer.at(GuardReply::kConfigId).text() != node.config_id) {
+    if (request == Request::kOpen &&
+        answer.at(GuardReply::kConfigId).text() != node.answer.config_id) {
       OnNotOpen(index);
       return;
     }
@@ -608,7 +599,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
     }
     waiver_.OnGuardRead(node, now);
   } else if (kind == "EMPTY") {
-    node.is_unstored = false;
+    node.answer.is_unstored = false;
     const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kEmptyNodeCause));
     if (!waiver_.MayEndQuarantine(now) || cause == QuarantineCause::kForced) {
       OnNoAnswer(index, ProblemOfEmptyNode(index, cause), now);
@@ -636,79 +627,81 @@ void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {
   const std::string_view stored = answer.at(GuardReply::kStoredFingerprint).text();
   const milliseconds stored_max_ttl = ParseAnswerDuration(answer.at(GuardReply::kStoredMaxTtlMs));
   Node& node = nodes_[index];
-  node.had_metadata = true;
-  node.is_unstored = false;
-  node.has_shadows = true;  // The answer does not say, and queries must not miss evicted keys.
-  node.was_guard_read = true;
-  node.is_guard_info_current = true;
-  node.last_mismatch = MismatchText(index, stored);
-  node.config_mismatch = node.last_mismatch;
-  node.other_fingerprint = stored;
-  node.other_max_ttl = std::max(node.other_max_ttl, stored_max_ttl);
-  node.had_our_fingerprint = false;
-  node.retry_at = now + kMismatchPollInterval;
+  node.history.had_metadata = true;
+  node.answer.is_unstored = false;
+  node.history.has_shadows =
+      true;  // The answer does not say, and queries must not miss evicted keys.
+  node.connection.was_guard_read = true;
+  node.connection.is_guard_info_current = true;
+  node.history.last_mismatch = MismatchText(index, stored);
+  node.connection.config_mismatch = node.history.last_mismatch;
+  node.history.other_fingerprint = stored;
+  node.history.other_max_ttl = std::max(node.history.other_max_ttl, stored_max_ttl);
+  node.history.had_our_fingerprint = false;
+  node.connection.retry_at = now + kMismatchPollInterval;
 }
 
 void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
-  node.had_metadata = true;
-  node.was_guard_read = true;
-  node.is_guard_info_current = true;
-  node.retry_at = kLongAgo;
-  node.config_mismatch.clear();
-  node.last_mismatch.clear();
-  node.other_fingerprint.clear();
-  node.other_max_ttl = milliseconds(0);
-  node.had_our_fingerprint = true;
-  node.request_problem = {};
-  node.pass = answer.at(GuardReply::kPass).text();
-  const bool has_pass = !node.pass.empty();
+  node.history.had_metadata = true;
+  node.connection.was_guard_read = true;
+  node.connection.is_guard_info_current = true;
+  node.connection.retry_at = kLongAgo;
+  node.connection.config_mismatch.clear();
+  node.history.last_mismatch.clear();
+  node.history.other_fingerprint.clear();
+  node.history.other_max_ttl = milliseconds(0);
+  node.history.had_our_fingerprint = true;
+  node.connection.request_problem = {};
+  node.answer.pass = answer.at(GuardReply::kPass).text();
+  const bool has_pass = !node.answer.pass.empty();
 
   const std::string_view end_text = answer.at(GuardReply::kQuarantineEnd).text();
   const milliseconds time_left = ParseAnswerDuration(answer.at(GuardReply::kQuarantineLeftMs));
-  const bool is_same_quarantine = node.quarantine_end_text == end_text;
+  const bool is_same_quarantine = node.history.quarantine_end_text == end_text;
   const bool is_over = time_left == milliseconds(0);
   // A quarantine that was already over keeps its end. Otherwise it would seem to end again with
   // each answer.
-  const bool has_ended_earlier = node.was_quarantine_over && is_same_quarantine && is_over;
+  const bool has_ended_earlier = node.answer.was_quarantine_over && is_same_quarantine && is_over;
   if (!has_ended_earlier) {
     TimePoint ends_at = now + time_left;
     // A later answer never postpones the end of the same quarantine. Otherwise a client whose wall
     // clock is slow would start to wait again.
-    const bool is_already_waiting = now < node.quarantine_ends_at && is_same_quarantine;
-    if (is_already_waiting) ends_at = std::min(node.quarantine_ends_at, ends_at);
-    node.quarantine_ends_at = ends_at;
+    const bool is_already_waiting = now < node.history.quarantine_ends_at && is_same_quarantine;
+    if (is_already_waiting) ends_at = std::min(node.history.quarantine_ends_at, ends_at);
+    node.history.quarantine_ends_at = ends_at;
   }
-  node.was_quarantine_over = is_over;
+  node.answer.was_quarantine_over = is_over;
 
-  node.largest_counter = answer.at(GuardReply::kLargestCounter).integer();
-  node.is_unstored = IsUnstored(answer);
-  if (!node.is_unstored) {
+  node.answer.largest_counter = answer.at(GuardReply::kLargestCounter).integer();
+  node.answer.is_unstored = IsUnstored(answer);
+  if (!node.answer.is_unstored) {
     ForgetEvidenceOfLoss(node);
-    node.largest_counter_seen = node.largest_counter;
-    if (has_pass) node.open_node_quarantine_end = end_text;
+    node.history.largest_counter_seen = node.answer.largest_counter;
+    if (has_pass) node.history.open_node_quarantine_end = end_text;
   }
 
   if (answer.size() > GuardReply::kRunIdSeenByScripts) {
-    node.is_info_hidden_from_scripts =
-        answer.at(GuardReply::kRunIdSeenByScripts).text() != node.run_id;
-    const bool is_first_answer = node.config_id.empty();
-    node.is_behind_hiding_proxy =
-        node.is_info_hidden_from_scripts && (is_first_answer || node.is_behind_hiding_proxy);
+    node.answer.is_info_hidden_from_scripts =
+        answer.at(GuardReply::kRunIdSeenByScripts).text() != node.history.run_id;
+    const bool is_first_answer = node.answer.config_id.empty();
+    node.answer.is_behind_hiding_proxy = node.answer.is_info_hidden_from_scripts &&
+                                         (is_first_answer || node.answer.is_behind_hiding_proxy);
   }
   if (answer.size() > GuardReply::kKeyPrefixes && options_.key_prefix) {
     const std::string_view prefixes = answer.at(GuardReply::kKeyPrefixes).text();
-    node.other_prefixes = OtherPrefixes(prefixes, *options_.key_prefix);
+    node.answer.other_prefixes = OtherPrefixes(prefixes, *options_.key_prefix);
   }
   if (answer.size() > GuardReply::kHasShadows) {
-    node.has_shadows = answer.at(GuardReply::kHasShadows).text() == "1";
+    node.history.has_shadows = answer.at(GuardReply::kHasShadows).text() == "1";
   }
-  node.may_lack_counters = answer.at(GuardReply::kMayLackCounters).text() == "1";
-  node.config_id = answer.at(GuardReply::kConfigId).text();
-  node.quarantine_end_text = end_text;
-  node.quarantine_cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
-  if (node.quarantine_cause == QuarantineCause::kWaivedForNewServer) node.had_metadata = false;
-  if (has_pass) node.server_change.clear();
-  if (has_pass || node.largest_counter > 0) OnEvidenceOfEarlierLocks();
+  node.answer.may_lack_counters = answer.at(GuardReply::kMayLackCounters).text() == "1";
+  node.answer.config_id = answer.at(GuardReply::kConfigId).text();
+  node.history.quarantine_end_text = end_text;
+  node.answer.quarantine_cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
+  if (node.answer.quarantine_cause == QuarantineCause::kWaivedForNewServer)
+    node.history.had_metadata = false;
+  if (has_pass) node.history.server_change.clear();
+  if (has_pass || node.answer.largest_counter > 0) OnEvidenceOfEarlierLocks();
 }
 
 // A read-only client starts no quarantine, so each answer describes one that would start now. The
@@ -716,27 +709,28 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
 void Admission::ReadUnstoredAnswer(Node& node, ReplyView answer, TimePoint now) {
   const bool is_forced =
       ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause)) == QuarantineCause::kForced;
-  const bool is_newly_forced = is_forced && node.quarantine_cause != QuarantineCause::kForced;
-  if (!node.is_unstored || is_newly_forced) ReadStateAnswer(node, answer, now);
-  node.is_guard_info_current = true;
-  node.request_problem = {};
-  if (node.pass.empty() && now < node.quarantine_ends_at) return;
+  const bool is_newly_forced =
+      is_forced && node.answer.quarantine_cause != QuarantineCause::kForced;
+  if (!node.answer.is_unstored || is_newly_forced) ReadStateAnswer(node, answer, now);
+  node.connection.is_guard_info_current = true;
+  node.connection.request_problem = {};
+  if (node.answer.pass.empty() && now < node.history.quarantine_ends_at) return;
   ForgetEvidenceOfLoss(node);
-  node.pass = kPlaceholderPass;
-  node.may_lack_counters = true;
+  node.answer.pass = kPlaceholderPass;
+  node.answer.may_lack_counters = true;
 }
 
 void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  const Request request = std::exchange(node.pending_request, Request::kNone);
-  node.is_guard_info_current = false;
+  const Request request = std::exchange(node.connection.pending_request, Request::kNone);
+  node.connection.is_guard_info_current = false;
   if (request == Request::kWaive) {
     waiver_.OnError(problem.reason);
     return;
   }
-  node.request_problem = std::move(problem);
-  node.retry_at = now + kGuardPollInterval;
+  node.connection.request_problem = std::move(problem);
+  node.connection.retry_at = now + kGuardPollInterval;
 }
 
 // --- Who may vote -------------------------------------------------------------------------------
@@ -745,14 +739,14 @@ void Admission::UpdateRefusals() {
   for (int i = 0; i < node_count(); ++i) {
     Node& node = nodes_[i];
     std::string handshake_refusal = HandshakeRefusal(i);
-    node.is_refused_by_handshake = !handshake_refusal.empty();
-    if (node.is_refused_by_handshake) {
+    node.connection.is_refused_by_handshake = !handshake_refusal.empty();
+    if (node.connection.is_refused_by_handshake) {
       reconfiguration_.Remove(i);
-      node.refusal = std::move(handshake_refusal);
+      node.connection.refusal = std::move(handshake_refusal);
     } else {
-      node.refusal = ConfigRefusal(i);
+      node.connection.refusal = ConfigRefusal(i);
     }
-    node.is_risky = !options_.is_read_only && !Risks(i).empty();
+    node.connection.is_risky = !options_.is_read_only && !Risks(i).empty();
   }
 }
 
@@ -767,10 +761,13 @@ void Admission::UpdateVoters() {
 }
 
 bool Admission::HasConflictingQuorum() const {
+  const auto other_fingerprint_of = [](const Node& node) -> std::string_view {
+    return node.history.other_fingerprint;
+  };
   return std::ranges::any_of(nodes_, [&](const Node& node) {
-    const std::string& fingerprint = node.other_fingerprint;
+    const std::string_view fingerprint = other_fingerprint_of(node);
     if (fingerprint.empty()) return false;
-    const auto nodes_with_it = std::ranges::count(nodes_, fingerprint, &Node::other_fingerprint);
+    const auto nodes_with_it = std::ranges::count(nodes_, fingerprint, other_fingerprint_of);
     return nodes_with_it >= QuorumInFingerprint(fingerprint);
   });
 }
@@ -791,7 +788,7 @@ NodeSet Admission::nodes_with_all_writes() const {
     const VotingState state = state_apart_from_risks(i);
     if (state == VotingState::kVoting) found.set(i);
     if (state != VotingState::kQuarantined || !IsPausedByTrustedFailover(i)) continue;
-    if (LeastUptime(nodes_[i].handshake.info) >= options_.max_ttl) found.set(i);
+    if (LeastUptime(nodes_[i].info()) >= options_.max_ttl) found.set(i);
   }
   return found;
 }
@@ -804,7 +801,7 @@ NodeSet Admission::nodes_with_all_writes() const {
 bool Admission::MayExtendInQuarantine(int index, TimePoint now) const {
   if (state_apart_from_risks(index) != VotingState::kQuarantined) return false;
   if (IsPausedByTrustedFailover(index)) return true;
-  return now + options_.max_ttl >= nodes_[index].quarantine_ends_at;
+  return now + options_.max_ttl >= nodes_[index].history.quarantine_ends_at;
 }
 
 bool Admission::is_check_complete(int index) const {
@@ -812,7 +809,7 @@ bool Admission::is_check_complete(int index) const {
   if (WaitsForWitnesses()) return witness_state_.is_check_complete;
   if (waits_for_masters_) {
     const auto was_tried = [](const Node& node) {
-      return node.connected || node.has_first_check_ended;
+      return node.is_connected() || node.history.has_first_check_ended;
     };
     return std::ranges::all_of(nodes_, was_tried);
   }

@@ -62,7 +62,7 @@ class Admission {
     kRefused,      // The node must not vote, for example because it has another configuration.
   };
   // A script call that checks or changes whether a node may grant locks.
-  using Request = GuardState::Request;
+  using Request = GuardRequest;
 
   explicit Admission(AdmissionOptions options);
   Admission(const Admission&) = delete;
@@ -73,11 +73,13 @@ class Admission {
   // Sets whether the node filter excludes a seat, which must be disconnected. An excluded seat
   // never votes, but its guard is checked, opened and counted like any other (F12).
   void SetExclusion(int node, std::optional<Exclusion> exclusion) {
-    nodes_[node].exclusion = std::move(exclusion);
+    nodes_[node].history.exclusion = std::move(exclusion);
   }
-  const std::optional<Exclusion>& exclusion(int node) const { return nodes_[node].exclusion; }
+  const std::optional<Exclusion>& exclusion(int node) const {
+    return nodes_[node].history.exclusion;
+  }
   void OnExcludedSeatUnreachable(int node, std::string why) {
-    nodes_[node].why_unreachable = std::move(why);
+    nodes_[node].history.why_unreachable = std::move(why);
   }
   // The node has answered a lock request with SHUT, which means "not open for locks". Checks again
   // whether it may vote, because it has lost its data, or another client has changed its state.
@@ -119,16 +121,18 @@ class Admission {
   // Records a fencing counter that the node has written. If the node later reports a smaller one as
   // its largest, it has lost data.
   void OnCounterWritten(int node, std::int64_t counter) {
-    nodes_[node].largest_counter_seen = std::max(nodes_[node].largest_counter_seen, counter);
+    nodes_[node].history.largest_counter_seen =
+        std::max(nodes_[node].history.largest_counter_seen, counter);
   }
   // Records that the node has granted, refused or extended a lock, for a request sent at `sent_at`.
   void OnVoted(int node, TimePoint sent_at) {
-    nodes_[node].last_served_at = std::max(nodes_[node].last_served_at, sent_at);
+    nodes_[node].history.last_served_at = std::max(nodes_[node].history.last_served_at, sent_at);
   }
   // The client's clock has stood still for `missed`, as in a process restored from a VM snapshot.
   // Moves the recorded time of the node's last vote back by that much.
   void OnClientClockPaused(int node, milliseconds missed) {
-    if (nodes_[node].last_served_at != kLongAgo) nodes_[node].last_served_at -= missed;
+    if (nodes_[node].history.last_served_at != kLongAgo)
+      nodes_[node].history.last_served_at -= missed;
   }
   // Records that the nodes have granted locks before, so that messages do not call them new.
   void OnEvidenceOfEarlierLocks() { may_nodes_have_had_locks_ = true; }
@@ -138,11 +142,11 @@ class Admission {
   VotingState voting_state(int node) const {
     const VotingState state = state_apart_from_risks(node);
     const bool is_admitted = state == VotingState::kVoting || state == VotingState::kQuarantined;
-    return is_admitted && nodes_[node].is_risky ? VotingState::kRisky : state;
+    return is_admitted && nodes_[node].connection.is_risky ? VotingState::kRisky : state;
   }
   // The state that counts for all requests but those that grant a lock.
   VotingState state_apart_from_risks(int node) const {
-    return nodes_[node].exclusion ? VotingState::kDown : StateOfGuard(node);
+    return nodes_[node].history.exclusion ? VotingState::kDown : StateOfGuard(node);
   }
   // The nodes that may grant locks.
   NodeSet voters() const { return voters_; }
@@ -159,7 +163,7 @@ class Admission {
   // Returns the number of the incarnation to which the node was last connected. An *incarnation* is
   // one server process, from its start to its end, as its run_id identifies it. The client numbers
   // them from 1, in the order in which it first sees them.
-  std::uint32_t incarnation(int node) const { return nodes_[node].incarnation; }
+  std::uint32_t incarnation(int node) const { return nodes_[node].history.incarnation; }
   // Returns how many distinct server processes this client has seen.
   std::uint32_t incarnations_seen() const { return incarnations_seen_; }
   // Returns host:port of the node's server. Without a connection, it returns the node's name, or an
@@ -167,17 +171,15 @@ class Admission {
   std::string server(int node) const;
   // Returns the node's *pass*, a value that changes with each quarantine. Acquire requests must
   // carry the present one, so a client that has missed a quarantine gets no lock.
-  std::string_view pass(int node) const { return nodes_[node].pass; }
+  std::string_view pass(int node) const { return nodes_[node].answer.pass; }
   // Returns the ID of the node's stored configuration, which requests to extend a lock must carry.
-  std::string_view config_id(int node) const { return nodes_[node].config_id; }
+  std::string_view config_id(int node) const { return nodes_[node].answer.config_id; }
   // Whether the node's guard may have shadows, the copies of keys that survive an eviction. Scripts
   // must then be sent in their wrappers, which are harmless if it has none (E1).
   bool MayHaveShadows(int node) const {
-    return nodes_[node].has_shadows || nodes_[node].handshake.info.may_evict_keys();
+    return nodes_[node].history.has_shadows || nodes_[node].info().may_evict_keys();
   }
-  bool MayEvictGuard(int node) const {
-    return nodes_[node].handshake.info.may_evict_keys_without_ttl();
-  }
+  bool MayEvictGuard(int node) const { return nodes_[node].info().may_evict_keys_without_ttl(); }
   // Returns the nodes that count towards the quorum for extending a lock: all voters, and the
   // quarantined nodes with at most max_ttl of their quarantine left.
   NodeSet voters_for_extension(TimePoint now) const;
@@ -191,11 +193,11 @@ class Admission {
   std::optional<milliseconds> QuarantineTimeLeft(int node, TimePoint now) const;
   // Whether the user trusts failovers, and the node is a server behind one address (F9).
   bool TrustsFailover(int node) const {
-    return options_.trust_failover && !IsSeat(node) && !nodes_[node].handshake.group;
+    return options_.trust_failover && !IsSeat(node) && !nodes_[node].handshake().group;
   }
   bool IsPausedByTrustedFailover(int node) const {
     return nodes_[node].is_quarantined() &&
-           nodes_[node].quarantine_cause == QuarantineCause::kTrustedFailover;
+           nodes_[node].answer.quarantine_cause == QuarantineCause::kTrustedFailover;
   }
   // Whether the only node is a disposable server, which is soon open again after a loss (rule 18).
   bool is_disposable() const { return waiver_.applies(); }
@@ -211,13 +213,13 @@ class Admission {
   // Returns for how long the node's master could still accept writes after a failover has replaced
   // it. Returns nullopt if the node is not connected, or if nothing suggests that it has a replica.
   std::optional<milliseconds> ExpectedOverlap(int node) const;
-  const ServerInfo& server_info(int node) const { return nodes_[node].handshake.info; }
+  const ServerInfo& server_info(int node) const { return nodes_[node].info(); }
   const std::vector<std::string>& unchecked_addresses(int node) const {
-    return nodes_[node].handshake.unchecked_addresses;
+    return nodes_[node].handshake().unchecked_addresses;
   }
   // Returns the key prefixes that other clients use on the node.
   const std::vector<std::string>& other_prefixes(int node) const {
-    return nodes_[node].other_prefixes;
+    return nodes_[node].answer.other_prefixes;
   }
   // Returns a warning if other clients use other key prefixes on the node, and this client's prefix
   // is only a default. Otherwise returns an empty text.
@@ -231,13 +233,13 @@ class Admission {
   // Returns what voting_state() would be without the node filter.
   VotingState StateOfGuard(int index) const {
     const Node& node = nodes_[index];
-    if (!node.connected) return VotingState::kDown;
+    if (!node.is_connected()) return VotingState::kDown;
     if (node.is_refused()) return VotingState::kRefused;
-    if (!node.is_guard_info_current || WaitsForWitnesses()) return VotingState::kUnknown;
+    if (!node.connection.is_guard_info_current || WaitsForWitnesses()) return VotingState::kUnknown;
     if (waiver_.is_due()) return VotingState::kUnknown;
-    if (node.watch_state == WatchState::kUnchecked) return VotingState::kUnknown;
-    if (node.watch_state == WatchState::kRefuses) return VotingState::kCutOff;
-    if (node.pass.empty() || has_conflicting_quorum_) return VotingState::kQuarantined;
+    if (node.connection.watch_state == WatchState::kUnchecked) return VotingState::kUnknown;
+    if (node.connection.watch_state == WatchState::kRefuses) return VotingState::kCutOff;
+    if (node.answer.pass.empty() || has_conflicting_quorum_) return VotingState::kQuarantined;
     return VotingState::kVoting;
   }
 
@@ -273,7 +275,8 @@ class Admission {
   // Returns when the node's right to vote is next checked as a matter of routine, or kNever.
   TimePoint NextPeriodicReadAt(int node) const;
   milliseconds NodeTimeoutOf(int seat) const {
-    return NodeTimeout(options_.cluster_node_timeout, nodes_[seat].handshake.cluster_node_timeout);
+    return NodeTimeout(options_.cluster_node_timeout,
+                       nodes_[seat].handshake().cluster_node_timeout);
   }
   milliseconds QuarantineLength(int node) const;
   // Appends the arguments for open.lua, which ends a quarantine.

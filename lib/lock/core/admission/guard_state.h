@@ -160,30 +160,17 @@ enum class WatchState {
   kRefuses,    // The master may have been replaced, or cannot be checked.
 };
 
-// What a client knows about one node and its *guard*, the Redis hash that records whether the node
-// may grant locks. Only Admission writes this struct.
-struct GuardState {
-  // The script calls that check or change whether a node may grant locks.
-  enum class Request {
-    kNone,
-    kAdmit,        // admit.lua checks for lost data, and starts a quarantine if needed.
-    kReconfigure,  // admit.lua also replaces the stored configuration with this client's.
-    kOpen,         // open.lua ends a quarantine whose time is over.
-    kWaive,        // waive.lua ends the quarantine of a disposable server.
-  };
+// The script calls that check or change whether a node may grant locks.
+enum class GuardRequest {
+  kNone,
+  kAdmit,        // admit.lua checks for lost data, and starts a quarantine if needed.
+  kReconfigure,  // admit.lua also replaces the stored configuration with this client's.
+  kOpen,         // open.lua ends a quarantine whose time is over.
+  kWaive,        // waive.lua ends the quarantine of a disposable server.
+};
 
-  bool has_pending_request() const { return pending_request != Request::kNone; }
-  bool has_request_failed() const { return !request_problem.reason.empty(); }
-  // Whether the node must not vote, for example because it has another configuration.
-  bool is_refused() const { return !refusal.empty(); }
-  // Whether the node's last answer about its right to vote can be relied on.
-  bool has_usable_guard_info() const { return is_guard_info_current && !is_refused(); }
-  // Whether the node is known to be out of quarantine, and so grants locks.
-  bool is_open() const { return has_usable_guard_info() && !pass.empty(); }
-  bool is_quarantined() const { return has_usable_guard_info() && pass.empty(); }
-
-  // --- The node's history, which is kept while it is disconnected ---
-
+// What a client remembers about a node for its whole life, also while it is disconnected.
+struct GuardHistory {
   std::string run_id;             // The run_id of the server at the latest connection.
   std::uint32_t incarnation = 0;  // This client's number for that run_id; 0 before any connection.
   std::string server;             // That server's host:port.
@@ -229,14 +216,15 @@ struct GuardState {
   // Set if the node is a seat that must not vote because of the node filter (F12).
   std::optional<Exclusion> exclusion;
   std::string why_unreachable;  // Why such a seat was last without a connection.
+};
 
-  // --- The present connection ---
-
-  bool connected = false;
+// What holds only until the present connection to a node ends.
+struct GuardConnection {
+  bool is_up = false;
   HandshakeResult handshake;
   TimePoint connected_at;
 
-  Request pending_request = Request::kNone;  // The request that awaits its answer.
+  GuardRequest pending_request = GuardRequest::kNone;  // The request that awaits its answer.
   // When the last request was sent. Setting this to kLongAgo makes Admission ignore the answer.
   TimePoint request_sent_at = kLongAgo;
   TimePoint retry_at = kLongAgo;  // No request is sent before this time, except to reconfigure.
@@ -254,9 +242,10 @@ struct GuardState {
   // The setup could give a lock two holders, and the user has not acknowledged that risk.
   bool is_risky = false;
   WatchState watch_state = WatchState::kCounts;
+};
 
-  // --- The node's last answer on the present connection ---
-
+// What a node's latest answer on the present connection has said about its guard.
+struct GuardAnswer {
   // A value that changes with each quarantine, and that acquire requests must carry. Empty while
   // the node is in quarantine.
   std::string pass;
@@ -275,6 +264,27 @@ struct GuardState {
   // only for this client, which is read-only.
   bool is_unstored = false;
   std::vector<std::string> other_prefixes;  // The key prefixes that other clients use.
+};
+
+// What a client knows about one node and its *guard*, the Redis hash that records whether the node
+// may grant locks. Each member has its own lifetime. Only Admission changes this struct.
+struct GuardState {
+  bool is_connected() const { return connection.is_up; }
+  const HandshakeResult& handshake() const { return connection.handshake; }
+  const ServerInfo& info() const { return connection.handshake.info; }
+  bool has_pending_request() const { return connection.pending_request != GuardRequest::kNone; }
+  bool has_request_failed() const { return !connection.request_problem.reason.empty(); }
+  // Whether the node must not vote, for example because it has another configuration.
+  bool is_refused() const { return !connection.refusal.empty(); }
+  // Whether the node's last answer about its right to vote can be relied on.
+  bool has_usable_guard_info() const { return connection.is_guard_info_current && !is_refused(); }
+  // Whether the node is known to be out of quarantine, and so grants locks.
+  bool is_open() const { return has_usable_guard_info() && !answer.pass.empty(); }
+  bool is_quarantined() const { return has_usable_guard_info() && answer.pass.empty(); }
+
+  GuardHistory history = {};
+  GuardConnection connection = {};
+  GuardAnswer answer = {};
 };
 
 }  // namespace holdfast::core

@@ -7,21 +7,23 @@ namespace holdfast::core {
 bool OpeningPolicy::ShouldEndQuarantine(int index) const {
   const GuardState& node = nodes_[index];
   if (!MayEndQuarantines() || !node.is_quarantined()) return false;
-  const bool has_ended_before_reread = node.quarantine_ends_at <= counter_reread_started_at_;
+  const bool has_ended_before_reread =
+      node.history.quarantine_ends_at <= counter_reread_started_at_;
   return has_ended_before_reread && IsRereadComplete() && HaveEnoughNodesAnswered(index);
 }
 
 bool OpeningPolicy::IsLeavingQuarantine(int index) const {
   const GuardState& node = nodes_[index];
-  if (!MayEndQuarantines() || !node.is_quarantined() || !node.was_quarantine_over) return false;
+  if (!MayEndQuarantines() || !node.is_quarantined() || !node.answer.was_quarantine_over)
+    return false;
   // The startup does not wait for an excluded seat, except through a node that needs its counter.
   const auto is_awaited_despite_filter = [](const GuardState& other) {
-    return other.exclusion && !other.has_first_check_ended;
+    return other.history.exclusion && !other.history.has_first_check_ended;
   };
   if (std::ranges::any_of(nodes_, is_awaited_despite_filter)) return true;
-  const bool are_answers_outstanding = node.has_pending_request() ||
-                                       node.quarantine_ends_at > counter_reread_started_at_ ||
-                                       !IsRereadComplete();
+  const bool are_answers_outstanding =
+      node.has_pending_request() || node.history.quarantine_ends_at > counter_reread_started_at_ ||
+      !IsRereadComplete();
   return are_answers_outstanding || HaveEnoughNodesAnswered(index);
 }
 
@@ -37,15 +39,15 @@ void OpeningPolicy::StartRereadIfDue(TimePoint now) {
     if (ShouldEndQuarantine(i)) return;
   }
   const auto has_served_quarantine = [&](const GuardState& node) {
-    return node.is_quarantined() && node.quarantine_ends_at <= now;
+    return node.is_quarantined() && node.history.quarantine_ends_at <= now;
   };
   if (std::ranges::any_of(nodes_, has_served_quarantine)) counter_reread_started_at_ = now;
 }
 
 TimePoint OpeningPolicy::RereadDueAt(const GuardState& node) const {
   if (!node.is_quarantined() || IsAnyGuardRequestPending() || !MayEndQuarantines()) return kNever;
-  if (counter_reread_started_at_ == kLongAgo) return node.quarantine_ends_at;
-  return std::max(node.quarantine_ends_at, counter_reread_started_at_ + kGuardPollInterval);
+  if (counter_reread_started_at_ == kLongAgo) return node.history.quarantine_ends_at;
+  return std::max(node.history.quarantine_ends_at, counter_reread_started_at_ + kGuardPollInterval);
 }
 
 bool OpeningPolicy::IsAnyGuardRequestPending() const {
@@ -54,11 +56,11 @@ bool OpeningPolicy::IsAnyGuardRequestPending() const {
 
 bool OpeningPolicy::IsRereadComplete() const {
   const auto is_awaited = [&](const GuardState& node) {
-    if (!node.connected || node.is_refused()) return false;
+    if (!node.is_connected() || node.is_refused()) return false;
     if (node.has_pending_request()) return true;
     // A node whose request has failed is treated like one that is down.
-    if (!node.is_guard_info_current) return !node.has_request_failed();
-    return node.request_sent_at < counter_reread_started_at_;
+    if (!node.connection.is_guard_info_current) return !node.has_request_failed();
+    return node.connection.request_sent_at < counter_reread_started_at_;
   };
   return std::ranges::none_of(nodes_, is_awaited);
 }
@@ -78,8 +80,9 @@ bool OpeningPolicy::HaveEnoughNodesAnswered(int index) const {
     if (!other.has_usable_guard_info()) continue;
     ++answer_count;
     if (i == index) continue;
-    const bool is_new = other.is_open() ? other.may_lack_counters
-                                        : other.quarantine_ends_at <= counter_reread_started_at_;
+    const bool is_new = other.is_open()
+                            ? other.answer.may_lack_counters
+                            : other.history.quarantine_ends_at <= counter_reread_started_at_;
     if (!is_new) are_others_new = false;
   }
   if (answer_count == node_count()) return true;
@@ -89,7 +92,7 @@ bool OpeningPolicy::HaveEnoughNodesAnswered(int index) const {
 bool OpeningPolicy::IsCounterFloorCertain(int index) const {
   int complete_nodes = 0;
   for (int i = 0; i < node_count(); ++i) {
-    if (i != index && nodes_[i].is_open() && !nodes_[i].may_lack_counters) ++complete_nodes;
+    if (i != index && nodes_[i].is_open() && !nodes_[i].answer.may_lack_counters) ++complete_nodes;
   }
   return complete_nodes >= node_count() - options_.quorum + 1;
 }
@@ -98,7 +101,7 @@ bool OpeningPolicy::IsCounterFloorCertain(int index) const {
 std::int64_t OpeningPolicy::CounterFloor() const {
   std::int64_t floor = 0;
   for (const GuardState& node : nodes_) {
-    if (node.has_usable_guard_info()) floor = std::max(floor, node.largest_counter);
+    if (node.has_usable_guard_info()) floor = std::max(floor, node.answer.largest_counter);
   }
   return floor;
 }

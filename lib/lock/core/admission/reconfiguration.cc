@@ -9,14 +9,15 @@ void Reconfiguration::Start(bool has_conflicting_quorum) {
   replaced_max_ttl_ = milliseconds(0);
   for (int index = 0; index < std::ssize(nodes_); ++index) {
     const GuardState& node = nodes_[index];
-    if (node.connected && !node.is_refused_by_handshake) due_on_.set(index);
-    if (has_conflicting_quorum) replaced_max_ttl_ = std::max(replaced_max_ttl_, node.other_max_ttl);
+    if (node.is_connected() && !node.connection.is_refused_by_handshake) due_on_.set(index);
+    if (has_conflicting_quorum)
+      replaced_max_ttl_ = std::max(replaced_max_ttl_, node.history.other_max_ttl);
   }
 }
 
 bool Reconfiguration::is_under_way() const {
   const auto awaits_answer = [](const GuardState& node) {
-    return node.pending_request == GuardState::Request::kReconfigure;
+    return node.connection.pending_request == GuardRequest::kReconfigure;
   };
   return due_on_.any() || std::ranges::any_of(nodes_, awaits_answer);
 }

@@ -45,12 +45,12 @@ void Waiver::OnConnected(const ServerInfo& info, TimePoint now) {
 void Waiver::SuspendUntil(TimePoint time) { suspended_until_ = std::max(suspended_until_, time); }
 
 void Waiver::OnGuardRead(const GuardState& node, TimePoint now) {
-  const bool is_open = !node.pass.empty();
-  const bool is_new_state = node.quarantine_end_text != known_quarantine_end_;
-  known_quarantine_end_ = node.quarantine_end_text;
-  const bool must_stay = node.quarantine_cause == QuarantineCause::kReconfigured ||
-                         node.quarantine_cause == QuarantineCause::kEvicted;
-  if (must_stay) SuspendUntil(node.quarantine_ends_at);
+  const bool is_open = !node.answer.pass.empty();
+  const bool is_new_state = node.history.quarantine_end_text != known_quarantine_end_;
+  known_quarantine_end_ = node.history.quarantine_end_text;
+  const bool must_stay = node.answer.quarantine_cause == QuarantineCause::kReconfigured ||
+                         node.answer.quarantine_cause == QuarantineCause::kEvicted;
+  if (must_stay) SuspendUntil(node.history.quarantine_ends_at);
   // An open node may still refuse jobs, if other clients have waited out its quarantine.
   const bool is_confirmation = is_open && was_open_;
   if (is_new_state && !is_confirmation) is_due_ = MayRun(now);
@@ -76,7 +76,7 @@ void Waiver::OnAnswer(const GuardState& node, ReplyView answer) {
   // Two quarantines that begin within one millisecond have the same end.
   if (kind == "OPEN" || kind == "EMPTY" || kind == "MISMATCH") known_quarantine_end_.clear();
   const bool knows_its_end = !known_quarantine_end_.empty();
-  if (kind == "STAYS" && knows_its_end) SuspendUntil(node.quarantine_ends_at);
+  if (kind == "STAYS" && knows_its_end) SuspendUntil(node.history.quarantine_ends_at);
 }
 
 void Waiver::OnError(const std::string& reason) {

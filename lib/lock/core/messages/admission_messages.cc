@@ -162,16 +162,16 @@ std::string NewInstallationRemedy(SettingStyle style) {
 }
 
 NodeCause CauseOfQuarantine(const GuardState& node) {
-  if (node.quarantine_cause == QuarantineCause::kRestarted) return NodeCause::kRestarted;
-  const bool is_trusted = node.quarantine_cause == QuarantineCause::kTrustedFailover;
+  if (node.answer.quarantine_cause == QuarantineCause::kRestarted) return NodeCause::kRestarted;
+  const bool is_trusted = node.answer.quarantine_cause == QuarantineCause::kTrustedFailover;
   return is_trusted ? NodeCause::kTrustedFailover : NodeCause::kOther;
 }
 
 // Returns why the guard of an excluded seat cannot be read. For other nodes the text is empty.
 std::string TroubleOfExcludedSeat(const GuardState& seat) {
-  if (!seat.exclusion) return "";
-  if (!seat.connected) return seat.why_unreachable;
-  return seat.is_refused() ? seat.refusal : seat.request_problem.reason;
+  if (!seat.history.exclusion) return "";
+  if (!seat.is_connected()) return seat.history.why_unreachable;
+  return seat.is_refused() ? seat.connection.refusal : seat.connection.request_problem.reason;
 }
 
 }  // namespace
@@ -189,19 +189,19 @@ Explanation ExplainFirstQuarantine(std::size_t nodes, milliseconds wait, bool ad
 
 std::string Admission::HandshakeRefusal(int index) const {
   const Node& node = nodes_[index];
-  if (!node.connected) return "";
-  if (node.handshake.info.replica) return "it is a replica, and only masters can hold locks";
+  if (!node.is_connected()) return "";
+  if (node.info().replica) return "it is a replica, and only masters can hold locks";
   const SettingStyle style = options_.setting_style;
-  if (node.run_id.empty()) {
-    const bool is_only_server = node_count() == 1 && !IsSeat(index) && !node.handshake.group;
+  if (node.history.run_id.empty()) {
+    const bool is_only_server = node_count() == 1 && !IsSeat(index) && !node.handshake().group;
     std::string refusal = MissingRunIdRefusal(is_only_server, options_);
     if (!refusal.empty()) return refusal;
   }
-  if (IsSeat(index) && !node.handshake.info.cluster) {
+  if (IsSeat(index) && !node.info().cluster) {
     return "it is not part of a Redis Cluster, so list it in " + kNodesSetting.ForStyle(style) +
            ", not in " + kClusterSetting.ForStyle(style);
   }
-  if (!IsSeat(index) && node.handshake.info.cluster) {
+  if (!IsSeat(index) && node.info().cluster) {
     return "it is part of a Redis Cluster, so list it in " + kClusterSetting.ForStyle(style) +
            ", not in " + kNodesSetting.ForStyle(style) +
            "; if cluster mode was turned on for a server in use, that change ends its kept locks "
@@ -210,7 +210,7 @@ std::string Admission::HandshakeRefusal(int index) const {
   // Each voting slot of a single cluster has its own vote, even if several are on one server.
   if (options_.is_single_cluster) return "";
   for (int other = 0; other < index; ++other) {
-    if (nodes_[other].connected && nodes_[other].run_id == node.run_id) {
+    if (nodes_[other].is_connected() && nodes_[other].history.run_id == node.history.run_id) {
       return "it is the same server as " + options_.nodes[other] +
              ", and a server has only one vote";
     }
@@ -219,20 +219,20 @@ std::string Admission::HandshakeRefusal(int index) const {
 }
 
 std::string Admission::ConfigRefusal(int index) const {
-  if (!nodes_[index].connected) return "";
+  if (!nodes_[index].is_connected()) return "";
   if (WaitsForWitnesses() && !witness_state_.refusal.empty()) {
     return "by its witnesses, " + witness_state_.refusal;
   }
-  return nodes_[index].config_mismatch;
+  return nodes_[index].connection.config_mismatch;
 }
 
 NodeCause Admission::RefusalCause(int index) const {
   const Node& node = nodes_[index];
-  if (node.is_refused_by_handshake) {
-    return node.handshake.info.replica ? NodeCause::kReplica : NodeCause::kOther;
+  if (node.connection.is_refused_by_handshake) {
+    return node.info().replica ? NodeCause::kReplica : NodeCause::kOther;
   }
   if (WaitsForWitnesses() && !witness_state_.refusal.empty()) return witness_state_.cause;
-  return MismatchCause(node.other_fingerprint, fingerprint_);
+  return MismatchCause(node.history.other_fingerprint, fingerprint_);
 }
 
 std::string Admission::MismatchText(int index, std::string_view stored) const {
@@ -260,11 +260,13 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
     return {Vote::kQuarantined,
             "it is not set up until a quorum of the servers answers as masters"};
   }
-  if (!node.is_guard_info_current && node.has_request_failed()) return node.request_problem;
-  if (node.is_guard_info_current && has_conflicting_quorum_) {
+  if (!node.connection.is_guard_info_current && node.has_request_failed())
+    return node.connection.request_problem;
+  if (node.connection.is_guard_info_current && has_conflicting_quorum_) {
     return {Vote::kRefused, "other clients may use some of the nodes with another configuration"};
   }
-  if (!node.is_guard_info_current || node.watch_state == WatchState::kUnchecked) {
+  if (!node.connection.is_guard_info_current ||
+      node.connection.watch_state == WatchState::kUnchecked) {
     return {Vote::kQuarantined, "connected, but not admitted yet"};
   }
   const std::optional<milliseconds> time_left = QuarantineTimeLeft(index, now);
@@ -277,9 +279,9 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
 
 NodeProblem Admission::ProblemOfRefusedNode(int index) const {
   const Node& node = nodes_[index];
-  NodeProblem problem = {Vote::kRefused, node.refusal, RefusalCause(index)};
-  if (options_.filtered_out.empty() || node.is_refused_by_handshake) return problem;
-  if (!HaveDifferentNodes(node.other_fingerprint, fingerprint_)) return problem;
+  NodeProblem problem = {Vote::kRefused, node.connection.refusal, RefusalCause(index)};
+  if (options_.filtered_out.empty() || node.connection.is_refused_by_handshake) return problem;
+  if (!HaveDifferentNodes(node.history.other_fingerprint, fingerprint_)) return problem;
   problem.reason += "; this client's node filter leaves out " + Joined(options_.filtered_out);
   problem.Advise({"Use the same filter in all clients, or none",
                   "To set the servers up for the filtered list, stop the other clients, and run "
@@ -289,7 +291,7 @@ NodeProblem Admission::ProblemOfRefusedNode(int index) const {
 
 NodeProblem Admission::ProblemAfterQuarantine(int index) const {
   const auto is_first_answer_due = [](const Node& other) {
-    return !other.exclusion && !other.has_first_check_ended;
+    return !other.history.exclusion && !other.history.has_first_check_ended;
   };
   const bool may_have_enough_counters = opening_policy_.HaveEnoughNodesAnswered(index) ||
                                         std::ranges::any_of(nodes_, is_first_answer_due);
@@ -301,7 +303,7 @@ NodeProblem Admission::ProblemAfterQuarantine(int index) const {
         Vote::kQuarantined,
         "its quarantine cannot end without the fencing counters of " + options_.nodes[i] +
             ", which the node filter excludes, and which this client cannot read (" + trouble + ")",
-        {"If " + seat.exclusion->server + " is down, start it or fail it over",
+        {"If " + seat.history.exclusion->server + " is down, start it or fail it over",
          "Otherwise let this client reach it and log in there, or run `holdfast init` on a host "
          "that can"});
   }
@@ -327,13 +329,13 @@ NodeProblem Admission::QuarantineProblem(Explanation explanation, NodeCause caus
 
 bool Admission::MayBeNew(int index) const {
   const Node& node = nodes_[index];
-  if (node.quarantine_cause != QuarantineCause::kEmpty) return false;
-  if (FindDataLoss(node.quarantine_cause, node.handshake.info).any()) return false;
+  if (node.answer.quarantine_cause != QuarantineCause::kEmpty) return false;
+  if (FindDataLoss(node.answer.quarantine_cause, node.info()).any()) return false;
   return !options_.new_installation && !may_nodes_have_had_locks_;
 }
 
 NodeProblem Admission::ProblemOfEmptyNode(int index, QuarantineCause cause) const {
-  const DataLoss loss = FindDataLoss(QuarantineCause::kEmpty, nodes_[index].handshake.info);
+  const DataLoss loss = FindDataLoss(QuarantineCause::kEmpty, nodes_[index].info());
   std::string reason;
   if (cause == QuarantineCause::kForced) {
     reason = kForcedQuarantineText;
@@ -352,7 +354,7 @@ NodeProblem Admission::ProblemOfEmptyNode(int index, QuarantineCause cause) cons
 
 bool Admission::DoAllNodesLookNew() const {
   for (int i = 0; i < node_count(); ++i) {
-    if (nodes_[i].exclusion || !nodes_[i].is_quarantined() || !MayBeNew(i)) return false;
+    if (nodes_[i].history.exclusion || !nodes_[i].is_quarantined() || !MayBeNew(i)) return false;
   }
   return true;
 }
@@ -367,7 +369,7 @@ Explanation Admission::ExplainNewServers(TimePoint now) const {
 
   Explanation explanation = ExplainFirstQuarantine(nodes_.size(), wait_for_quorum,
                                                    /*advises_init=*/true, options_.setting_style);
-  const ServerInfo& info = nodes_.front().handshake.info;
+  const ServerInfo& info = nodes_.front().info();
   const bool is_fit = info.shows_promotions && info.replicas == 0 && !info.was_replica();
   if (options_.disposability == Disposability::kNotDeclared && is_fit) {
     explanation.remedies.emplace_back(
@@ -379,7 +381,7 @@ Explanation Admission::ExplainNewServers(TimePoint now) const {
 Remedies Admission::QuarantineRemedies(int index) const {
   const Node& node = nodes_[index];
   const SettingStyle style = options_.setting_style;
-  if (node.is_unstored && !IsPausedByTrustedFailover(index)) {
+  if (node.answer.is_unstored && !IsPausedByTrustedFailover(index)) {
     return {
         "This client only reads, so the wait has not begun for others. It begins when a "
         "client that takes locks connects, such as `holdfast doctor` with the clients' settings"};
@@ -389,18 +391,20 @@ Remedies Admission::QuarantineRemedies(int index) const {
     remedies.push_back(NewInstallationRemedy(style));
     return remedies;
   }
-  const bool is_after_failover = node.quarantine_cause == QuarantineCause::kCopiedData ||
-                                 node.quarantine_cause == QuarantineCause::kAddressMovedOrRollback;
-  if (TrustsFailover(index) && is_after_failover && node.handshake.info.was_replica()) {
+  const bool is_after_failover =
+      node.answer.quarantine_cause == QuarantineCause::kCopiedData ||
+      node.answer.quarantine_cause == QuarantineCause::kAddressMovedOrRollback;
+  if (TrustsFailover(index) && is_after_failover && node.info().was_replica()) {
     remedies.push_back("After a failover, one client without " +
                        kTrustFailoverSetting.ForStyle(style) + " causes this wait for all clients");
     return remedies;
   }
-  if (node.quarantine_cause == QuarantineCause::kTrustedFailover) {
+  if (node.answer.quarantine_cause == QuarantineCause::kTrustedFailover) {
     return {"The wait ends by itself"};
   }
-  const DataLoss loss = FindDataLoss(node.quarantine_cause, node.handshake.info);
-  const bool is_known_not_new = node.quarantine_cause == QuarantineCause::kForced || loss.any();
+  const DataLoss loss = FindDataLoss(node.answer.quarantine_cause, node.info());
+  const bool is_known_not_new =
+      node.answer.quarantine_cause == QuarantineCause::kForced || loss.any();
   if (options_.new_installation && is_known_not_new) {
     remedies.push_back("On such a server, " + kNewInstallationSetting.ForStyle(style) +
                        " has no effect");
@@ -413,17 +417,18 @@ Remedies Admission::QuarantineRemedies(int index) const {
 
 std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  const ServerInfo& info = node.handshake.info;
-  const QuarantineCause cause = node.quarantine_cause;
+  const ServerInfo& info = node.info();
+  const QuarantineCause cause = node.answer.quarantine_cause;
   const DataLoss loss = FindDataLoss(cause, info);
   if (loss.any()) return DataLossText(loss);
   const bool was_promoted = !info.promotion_offset.empty();
-  if (!node.server_change.empty()) {
-    return was_promoted ? "after a failover or restart, " + node.server_change : node.server_change;
+  if (!node.history.server_change.empty()) {
+    return was_promoted ? "after a failover or restart, " + node.history.server_change
+                        : node.history.server_change;
   }
   // Servers report their uptime in whole seconds.
   const auto uptime = std::chrono::seconds(info.uptime_s) +
-                      std::chrono::floor<std::chrono::seconds>(now - node.connected_at);
+                      std::chrono::floor<std::chrono::seconds>(now - node.connection.connected_at);
   if (cause == QuarantineCause::kForced) return kForcedQuarantineText;
   if (cause == QuarantineCause::kTrustedFailover) return "it has just taken over in a failover";
   if (cause == QuarantineCause::kReconfigured) return "its configuration was changed";
@@ -435,12 +440,12 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
     return "its address has moved to another server, as in a failover, or its data was rolled back";
   }
   if (IsSeat(index)) return "it may have lost its locks";
-  if (node.handshake.durable && cause == QuarantineCause::kRestarted) {
+  if (node.handshake().durable && cause == QuarantineCause::kRestarted) {
     return "it was restarted and may have lost its last locks";
   }
-  if (node.handshake.durable || uptime > options_.max_ttl) {
+  if (node.handshake().durable || uptime > options_.max_ttl) {
     if (cause == QuarantineCause::kLostData) return "it lost its data";
-    const bool is_empty = node.handshake.durable || cause == QuarantineCause::kEmpty;
+    const bool is_empty = node.handshake().durable || cause == QuarantineCause::kEmpty;
     if (is_empty) return "it is new or has lost its data";
     return "it was restarted and may have lost its locks";
   }
@@ -450,20 +455,20 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
 
 std::optional<milliseconds> Admission::QuarantineTimeLeft(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (node.exclusion || !node.is_quarantined()) return std::nullopt;
-  if (node.quarantine_ends_at <= now) return std::nullopt;
-  return std::chrono::ceil<milliseconds>(node.quarantine_ends_at - now);
+  if (node.history.exclusion || !node.is_quarantined()) return std::nullopt;
+  if (node.history.quarantine_ends_at <= now) return std::nullopt;
+  return std::chrono::ceil<milliseconds>(node.history.quarantine_ends_at - now);
 }
 
 std::string Admission::server(int index) const {
   const Node& node = nodes_[index];
-  if (node.exclusion) return "";
-  if (node.connected && !node.handshake.server.empty()) return node.handshake.server;
+  if (node.history.exclusion) return "";
+  if (node.is_connected() && !node.handshake().server.empty()) return node.handshake().server;
   return IsSeat(index) ? "" : options_.nodes[index];
 }
 
 bool Admission::NeedsFailoverDecision(int index) const {
-  const HandshakeResult& handshake = nodes_[index].handshake;
+  const HandshakeResult& handshake = nodes_[index].handshake();
   if (handshake.info.cluster || TrustsFailover(index) || IsWatchPossible(index)) return false;
   if (handshake.info.run_id.empty()) return false;  // Its failovers go unnoticed in any case.
   return !IsAcknowledged(WarningKind::kFailOver, options_.acknowledged_warnings) &&
@@ -472,16 +477,16 @@ bool Admission::NeedsFailoverDecision(int index) const {
 
 bool Admission::IsWatchPossible(int index) const {
   const Node& node = nodes_[index];
-  return CanWatchReplicas(node.handshake, options_) && !node.is_info_hidden_from_scripts;
+  return CanWatchReplicas(node.handshake(), options_) && !node.answer.is_info_hidden_from_scripts;
 }
 
 std::vector<std::pair<WarningKind, Explanation>> Admission::Risks(int index) const {
   const Node& node = nodes_[index];
-  if (!node.connected) return {};
+  if (!node.is_connected()) return {};
   std::vector<std::pair<WarningKind, Explanation>> risks = {
       {WarningKind::kHiddenFailOver,
-       node.is_behind_hiding_proxy ? HiddenInfoWarning() : Explanation()},
-      {WarningKind::kSeveralMasters, SeveralMastersWarning(node.handshake.master_addresses)},
+       node.answer.is_behind_hiding_proxy ? HiddenInfoWarning() : Explanation()},
+      {WarningKind::kSeveralMasters, SeveralMastersWarning(node.handshake().master_addresses)},
       {WarningKind::kNodeFilter, NodeFilterWarning()}};
   std::erase_if(risks, [this](const auto& risk) {
     return risk.second.problem.empty() ||
@@ -503,8 +508,8 @@ NodeProblem Admission::ProblemOfRisks(int index) const {
 }
 
 std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
-  if (nodes_[index].exclusion) return {};
-  const HandshakeResult& handshake = nodes_[index].handshake;
+  if (nodes_[index].history.exclusion) return {};
+  const HandshakeResult& handshake = nodes_[index].handshake();
   const SettingStyle style = options_.setting_style;
   std::vector<Explanation> warnings;
   const auto add = [&](WarningKind kind, const Explanation& warning) {
@@ -520,7 +525,8 @@ std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
   }
   warnings.push_back({UnusedTrustWarning(index)});
   warnings.push_back(waiver_.Warning());
-  if (nodes_[index].is_info_hidden_from_scripts && !nodes_[index].is_behind_hiding_proxy) {
+  if (nodes_[index].answer.is_info_hidden_from_scripts &&
+      !nodes_[index].answer.is_behind_hiding_proxy) {
     add(WarningKind::kHiddenFailOver, HiddenInfoWarning());
   }
   if (options_.is_read_only) {
@@ -554,22 +560,22 @@ Remedies Admission::RemediesForWarnings(int index) const {
 
 std::optional<milliseconds> Admission::ExpectedOverlap(int index) const {
   const Node& node = nodes_[index];
-  if (!node.connected || node.run_id.empty()) return std::nullopt;
-  const ServerInfo& info = node.handshake.info;
+  if (!node.is_connected() || node.history.run_id.empty()) return std::nullopt;
+  const ServerInfo& info = node.info();
   // Just after a failover, the old master is not a replica yet.
   const bool was_promoted = !info.promotion_offset.empty();
-  const bool has_sentinels = node.handshake.group.has_value();
+  const bool has_sentinels = node.handshake().group.has_value();
   const bool may_fail_over =
       info.replicas > 0 || info.needs_replicas || was_promoted || has_sentinels;
   if (!may_fail_over) return std::nullopt;
   if (IsSeat(index)) return QuarantineLength(index) - options_.max_ttl;
-  return node.handshake.overlap;
+  return node.handshake().overlap;
 }
 
 std::string Admission::PrefixWarning(int index) const {
-  const std::vector<std::string>& others = nodes_[index].other_prefixes;
+  const std::vector<std::string>& others = nodes_[index].answer.other_prefixes;
   const std::optional<std::string>& own = options_.key_prefix;
-  if (nodes_[index].exclusion) return "";
+  if (nodes_[index].history.exclusion) return "";
   if (others.empty() || !own || own != options_.prefix_check.implied) return "";
   const Explanation warning = {
       PrefixConflictText(*own, others),
@@ -580,7 +586,7 @@ std::string Admission::PrefixWarning(int index) const {
 }
 
 std::string Admission::UnusedTrustWarning(int index) const {
-  if (!options_.trust_failover || !nodes_[index].connected || TrustsFailover(index)) return "";
+  if (!options_.trust_failover || !nodes_[index].is_connected() || TrustsFailover(index)) return "";
   if (options_.is_single_cluster && index > 0) return "";  // Once is enough for all seats.
   return kTrustFailoverSetting.ForStyle(options_.setting_style) + " has no effect on " +
          (IsSeat(index) ? "a cluster" : "a Sentinel group") +
@@ -589,25 +595,27 @@ std::string Admission::UnusedTrustWarning(int index) const {
 
 bool Admission::IsFirstSeatOnServer(int index) const {
   for (int i = 0; i < index; ++i) {
-    if (nodes_[i].connected && nodes_[i].run_id == nodes_[index].run_id) return false;
+    if (nodes_[i].is_connected() && nodes_[i].history.run_id == nodes_[index].history.run_id)
+      return false;
   }
   return IsSeat(index);
 }
 
 Explanation Admission::SharedMasterWarning(int index) const {
   const Node& node = nodes_[index];
-  if (!options_.is_single_cluster || !node.connected) return {};
+  if (!options_.is_single_cluster || !node.is_connected()) return {};
   std::vector<std::string> others;
   for (int i = 0; i < node_count(); ++i) {
     const Node& other = nodes_[i];
-    if (i != index && other.connected && other.run_id == node.run_id) {
+    if (i != index && other.is_connected() && other.history.run_id == node.history.run_id) {
       others.push_back(options_.nodes[i]);
     }
   }
   if (others.empty()) return {};
-  const std::string server = node.server.empty() ? "" : " " + Printable(node.server);
+  const std::string server =
+      node.history.server.empty() ? "" : " " + Printable(node.history.server);
   Explanation warning = {"it shares its master" + server + " with " + Joined(others)};
-  if (options_.seat_groups % 2 == 0 && !node.handshake.replicas_of_only_master) {
+  if (options_.seat_groups % 2 == 0 && !node.handshake().replicas_of_only_master) {
     warning.remedies.emplace_back(
         "Choose an odd number of groups near a third of the masters, because an even number puts "
         "seats on the boundaries between masters (docs/advanced/cluster.md, Seats and groups)");

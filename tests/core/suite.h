@@ -17,6 +17,8 @@
 #include "lock/core/admission/fingerprint.h"
 #include "lock/core/connections/node_connection.h"
 #include "lock/core/limits.h"
+#include "lock/core/messages/node_problems.h"
+#include "lock/core/messages/node_warnings.h"
 #include "metrics/histogram.h"
 #include "redis/core/auth.h"
 #include "redis/core/cluster/command_table.h"

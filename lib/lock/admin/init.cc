@@ -25,10 +25,10 @@
 #include "base/status.h"
 #include "holdfast/client.h"
 #include "lock/client_state.h"
-#include "lock/core/admission/admission.h"
 #include "lock/core/admission/quorum.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
+#include "lock/core/messages/node_problems.h"
 #include "net/async.h"
 #include "net/clock.h"
 

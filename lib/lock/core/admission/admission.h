@@ -8,16 +8,16 @@
 #define HOLDFAST_LOCK_CORE_ADMISSION_ADMISSION_H_
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "base/remedies.h"
 #include "base/time.h"
+#include "lock/core/admission/guard_calls.h"
 #include "lock/core/admission/guard_state.h"
 #include "lock/core/admission/opening_policy.h"
 #include "lock/core/admission/quorum.h"
@@ -40,11 +40,6 @@ struct WitnessState {
 
   friend bool operator==(const WitnessState&, const WitnessState&) = default;
 };
-
-// Explains why no locks are granted yet: all servers look new, and so are in their first
-// quarantine. `nodes` is the number of servers, and `wait` is the remaining time.
-Explanation ExplainFirstQuarantine(std::size_t nodes, milliseconds wait, bool advises_init,
-                                   SettingStyle style);
 
 // Tracks whether each node may vote. That is recorded in a Redis hash on the node, its *guard*.
 // This class chooses the script calls that check or change the hash. The caller sends them, one at
@@ -121,8 +116,8 @@ class Admission {
   // Records a fencing counter that the node has written. If the node later reports a smaller one as
   // its largest, it has lost data.
   void OnCounterWritten(int node, std::int64_t counter) {
-    nodes_[node].history.largest_counter_seen =
-        std::max(nodes_[node].history.largest_counter_seen, counter);
+    GuardHistory& history = nodes_[node].history;
+    history.largest_counter_seen = std::max(history.largest_counter_seen, counter);
   }
   // Records that the node has granted, refused or extended a lock, for a request sent at `sent_at`.
   void OnVoted(int node, TimePoint sent_at) {
@@ -131,11 +126,11 @@ class Admission {
   // The client's clock has stood still for `missed`, as in a process restored from a VM snapshot.
   // Moves the recorded time of the node's last vote back by that much.
   void OnClientClockPaused(int node, milliseconds missed) {
-    if (nodes_[node].history.last_served_at != kLongAgo)
-      nodes_[node].history.last_served_at -= missed;
+    GuardHistory& history = nodes_[node].history;
+    if (history.last_served_at != kLongAgo) history.last_served_at -= missed;
   }
   // Records that the nodes have granted locks before, so that messages do not call them new.
-  void OnEvidenceOfEarlierLocks() { may_nodes_have_had_locks_ = true; }
+  void OnEvidenceOfEarlierLocks() { has_evidence_of_earlier_locks_ = true; }
   // Returns the earliest time at which TakeNextRequest() may have another request.
   TimePoint next_timer() const;
 
@@ -159,7 +154,7 @@ class Admission {
     return !WaitsForWitnesses() && opening_policy_.IsLeavingQuarantine(node);
   }
   // Returns the Redis key of the node's guard hash, which records whether it may grant locks.
-  std::string_view guard_key(int node) const { return guard_keys_[node]; }
+  std::string_view guard_key(int node) const { return calls_.guard_key(node); }
   // Returns the number of the incarnation to which the node was last connected. An *incarnation* is
   // one server process, from its start to its end, as its run_id identifies it. The client numbers
   // them from 1, in the order in which it first sees them.
@@ -185,50 +180,50 @@ class Admission {
   NodeSet voters_for_extension(TimePoint now) const;
   // Returns all voters, and the nodes that only pause after a trusted failover (F9).
   NodeSet nodes_with_all_writes() const;
-  // Returns why a node in the state kRisky grants no locks.
-  NodeProblem ProblemOfRisks(int node) const;
-  // Returns why a connected node does not vote, apart from risks.
-  NodeProblem Problem(int node, TimePoint now) const;
   // Returns the rest of the node's quarantine, or nullopt if it is not waiting for one to end.
   std::optional<milliseconds> QuarantineTimeLeft(int node, TimePoint now) const;
-  // Whether the user trusts failovers, and the node is a server behind one address (F9).
   bool TrustsFailover(int node) const {
-    return options_.trust_failover && !IsSeat(node) && !nodes_[node].handshake().group;
-  }
-  bool IsPausedByTrustedFailover(int node) const {
-    return nodes_[node].is_quarantined() &&
-           nodes_[node].answer.quarantine_cause == QuarantineCause::kTrustedFailover;
+    return options_.TrustsFailover(node, nodes_[node].handshake());
   }
   // Whether the only node is a disposable server, which is soon open again after a loss (rule 18).
   bool is_disposable() const { return waiver_.applies(); }
   bool is_checking_disposable_server() const { return is_disposable() && !is_check_complete(0); }
-  // Whether the warning "fail-over" applies to the node, and trusting failovers would end it.
-  bool NeedsFailoverDecision(int node) const;
-  // Whether a warning includes the one that NeedsFailoverDecision() stands for.
-  enum class Detail { kFull, kWithoutFailover };
-  // Returns the problems that do not keep the node from voting, or an empty text.
-  std::string Warning(int node, Detail detail = Detail::kFull) const;
-  // Returns the sentences in the node's full Warning() that say what to do.
-  Remedies RemediesForWarnings(int node) const;
-  // Returns for how long the node's master could still accept writes after a failover has replaced
-  // it. Returns nullopt if the node is not connected, or if nothing suggests that it has a replica.
-  std::optional<milliseconds> ExpectedOverlap(int node) const;
   const ServerInfo& server_info(int node) const { return nodes_[node].info(); }
-  const std::vector<std::string>& unchecked_addresses(int node) const {
-    return nodes_[node].handshake().unchecked_addresses;
+
+  // The remaining functions give lock/core/messages the facts from which it explains each decision.
+
+  const AdmissionOptions& options() const { return options_; }
+  int node_count() const { return static_cast<int>(nodes_.size()); }
+  const GuardState& node(int index) const { return nodes_[index]; }
+  std::span<const GuardState> nodes() const { return nodes_; }
+  const std::string& fingerprint() const { return calls_.fingerprint(); }
+  const OpeningPolicy& opening_policy() const { return opening_policy_; }
+  const Waiver& waiver() const { return waiver_; }
+  bool has_conflicting_quorum() const { return has_conflicting_quorum_; }
+  bool waits_for_masters() const { return waits_for_masters_; }
+  // Whether another engine has yet to confirm that the cluster's witnesses store our configuration.
+  bool WaitsForWitnesses() const {
+    return options_.witness_role == WitnessRole::kReliesOnOtherEngine && !witness_state_.has_agreed;
   }
-  // Returns the key prefixes that other clients use on the node.
-  const std::vector<std::string>& other_prefixes(int node) const {
-    return nodes_[node].answer.other_prefixes;
+  bool is_refused_by_witnesses() const {
+    return WaitsForWitnesses() && !witness_state_.refusal.empty();
   }
-  // Returns a warning if other clients use other key prefixes on the node, and this client's prefix
-  // is only a default. Otherwise returns an empty text.
-  std::string PrefixWarning(int node) const;
+  // Whether some node is known to have been able to grant locks, so that none is called new.
+  bool MayNodesHaveHadLocks() const {
+    return has_evidence_of_earlier_locks_ ||
+           std::ranges::any_of(nodes_, &GuardHistory::may_have_had_locks, &Node::history);
+  }
+  // Whether the client has only this node, which is neither a seat nor a Sentinel group.
+  bool IsOnlyServer(int node) const {
+    return node_count() == 1 && !options_.IsSeat(node) && !nodes_[node].handshake().group;
+  }
+  // Returns the first node that is connected to the server of `node`, or else `node` itself.
+  int FirstNodeOnServer(int node) const;
+  // Returns the unacknowledged risks for which the node grants no locks.
+  std::vector<WarningKind> Risks(int node) const;
 
  private:
   using Node = GuardState;  // What the client knows about one node.
-
-  int node_count() const { return static_cast<int>(nodes_.size()); }
 
   // Returns what voting_state() would be without the node filter.
   VotingState StateOfGuard(int index) const {
@@ -243,22 +238,9 @@ class Admission {
     return VotingState::kVoting;
   }
 
-  // Whether the node is a *seat*: a hash slot of a Redis Cluster that votes as one node.
-  bool IsSeat(int node) const { return !options_.tags.empty() && !options_.tags[node].empty(); }
-  // Whether this client adds its key prefix to each node's list of the prefixes in use.
-  bool ShouldRecordKeyPrefix() const {
-    return options_.key_prefix && options_.prefix_check.records;
-  }
   // Whether our nodes are the *witnesses*, the three slots that store a cluster's configuration.
   bool AreOwnNodesWitnesses() const { return AreNodesWitnesses(options_.witness_role); }
-  // Whether another engine has yet to confirm that the cluster's witnesses store our configuration.
-  bool WaitsForWitnesses() const {
-    return options_.witness_role == WitnessRole::kReliesOnOtherEngine && !witness_state_.has_agreed;
-  }
 
-  // For a node that is a cluster slot: records whether its server was restarted or replaced, so
-  // that messages can say so.
-  static void RecordSlotServerChange(Node& node, const HandshakeResult& handshake);
   // If the node's address leads to another run_id than before, records when the previous server
   // last served.
   void RecordServerChangeAtAddress(int node, const HandshakeResult& handshake, TimePoint now);
@@ -274,100 +256,35 @@ class Admission {
   Request ChooseRequest(int node, TimePoint now) const;
   // Returns when the node's right to vote is next checked as a matter of routine, or kNever.
   TimePoint NextPeriodicReadAt(int node) const;
-  milliseconds NodeTimeoutOf(int seat) const {
-    return NodeTimeout(options_.cluster_node_timeout,
-                       nodes_[seat].handshake().cluster_node_timeout);
-  }
-  milliseconds QuarantineLength(int node) const;
-  // Appends the arguments for open.lua, which ends a quarantine.
-  void WriteOpenArguments(int node, std::int64_t unix_ms, ScriptCall& call) const;
-  // Appends the arguments for admit.lua, which checks whether the node may vote.
-  void WriteAdmitArguments(int node, bool reconfigures, std::int64_t unix_ms, TimePoint now,
-                           ScriptCall& call) const;
-  // Handles STATE, the answer that says whether the node is in quarantine.
-  void ReadStateAnswer(Node& node, ReplyView answer, TimePoint now);
-  // Handles STATE if the server has changed, and this read-only client has stored nothing.
-  void ReadUnstoredAnswer(Node& node, ReplyView answer, TimePoint now);
-  // Takes the server's address from the `stored` configuration. Returns whether ours has changed.
-  bool AdoptStoredAddress(std::string_view stored);
-  // Handles MISMATCH, the answer of a node that stores another configuration.
-  void ReadMismatchAnswer(int node, ReplyView answer, TimePoint now);
 
   // If our nodes are the three hash slots that store a cluster's Holdfast settings, updates whether
   // at least two of them store the same settings as this client has.
   void UpdateClusterAgreement();
   // Recomputes for each node the reason, if any, why it must not vote.
   void UpdateRefusals();
+  GuardRefusal FindRefusal(int node) const;
   void UpdateVoters();
   // Whether clients with another configuration could get locks, because enough nodes store theirs.
   bool HasConflictingQuorum() const;
   // Whether the node is in quarantine, but still counts towards the quorum for extending a lock.
   bool MayExtendInQuarantine(int node, TimePoint now) const;
 
-  // The remaining functions make messages for the user, and are in admission_messages.cc.
-
-  // Returns why the handshake alone shows that the node must not vote, or an empty text.
-  std::string HandshakeRefusal(int node) const;
-  // Returns how the stored configuration of the node or its cluster differs from ours, or "".
-  std::string ConfigRefusal(int node) const;
-  // Returns the kind of reason for which the node must not vote.
-  NodeCause RefusalCause(int node) const;
-  // Returns the message about how the `stored` configuration differs from ours.
-  std::string MismatchText(int node, std::string_view stored) const;
-  // Returns why a node without Holdfast's metadata does not vote. Only a read-only client has this
-  // problem, because other clients create the metadata.
-  NodeProblem ProblemOfEmptyNode(int node, QuarantineCause cause) const;
-  NodeProblem ProblemOfRefusedNode(int node) const;
-  // Returns why a node does not vote although the time of its quarantine is over.
-  NodeProblem ProblemAfterQuarantine(int node) const;
-  std::string WhyQuarantined(int node, TimePoint now) const;
-  // Whether the node could be a new server that has never had a lock. Only the user can know.
-  bool MayBeNew(int node) const;
-  // Whether all nodes are in quarantine, and may never have had a lock.
-  bool DoAllNodesLookNew() const;
-  // Explains the first quarantine of nodes that all look new.
-  Explanation ExplainNewServers(TimePoint now) const;
-  // Returns what the user can do about the node's quarantine.
-  Remedies QuarantineRemedies(int node) const;
-  // Returns the problem of a node that has to wait, and says why `disposable=true` does not help.
-  NodeProblem QuarantineProblem(Explanation explanation, NodeCause cause) const;
-  // Returns the unacknowledged risks for which the node grants no locks, each with its name.
-  std::vector<std::pair<WarningKind, Explanation>> Risks(int node) const;
-  std::vector<Explanation> Warnings(int node, Detail detail) const;
-  // Whether the replica watch protects the node's locks, unless the user has turned it off.
-  bool IsWatchPossible(int node) const;
-  // Warns if the user trusts failovers, but the node is a seat or a Sentinel group.
-  std::string UnusedTrustWarning(int node) const;
-  // Whether the node is the seat that carries the warnings about its server, to give them only
-  // once.
-  bool IsFirstSeatOnServer(int node) const;
-  // Warns if other voting slots of the cluster are on the same master, and so would fail together.
-  Explanation SharedMasterWarning(int node) const;
-  // Warns if clients with the same list of servers and another filter could have a second quorum.
-  Explanation NodeFilterWarning() const;
-
   const AdmissionOptions options_;
-  // Our configuration as a text, which admit.lua compares with the stored one. It starts as
-  // `options_.fingerprint`. With only one node, the text includes the server's address. If other
-  // clients have stored a different address for that server, this text adopts theirs (rule 15).
-  std::string fingerprint_ = options_.fingerprint;
   // Whether the three hash slots that store a cluster's configuration (its *witnesses*) have ours.
   WitnessState witness_state_;
-  // For each node, the key of the Redis hash that records whether it may grant locks.
-  std::vector<std::string> guard_keys_;
   std::vector<Node> nodes_;
   NodeSet voters_;  // The nodes that may grant locks. Cached, because every request needs them.
   // Clients with another configuration have a quorum of their own among the nodes. Then no node may
   // grant locks to this client, not even one that has our configuration.
   bool has_conflicting_quorum_ = false;
-  // Some node is known to have been able to grant locks, so messages must not call the nodes new.
-  bool may_nodes_have_had_locks_ = false;
-  bool waits_for_masters_ = false;  // See WaitForQuorumOfMasters().
+  bool has_evidence_of_earlier_locks_ = false;  // See OnEvidenceOfEarlierLocks().
+  bool waits_for_masters_ = false;              // See WaitForQuorumOfMasters().
   // How many distinct server processes (run_ids) this client has seen.
   std::uint32_t incarnations_seen_ = 0;
   // Decides when a node's quarantine may be ended.
   OpeningPolicy opening_policy_{options_, nodes_, has_conflicting_quorum_};
   Reconfiguration reconfiguration_{nodes_};
+  GuardCalls calls_{options_, nodes_, opening_policy_, reconfiguration_};
   Waiver waiver_{options_.disposability};
 };
 

@@ -132,7 +132,7 @@ std::string WithStoredAddress(std::string_view stored, std::string_view ours) {
 }
 
 std::string MembershipOf(std::vector<std::string> names) {
-  std::sort(names.begin(), names.end());
+  std::ranges::sort(names);
   std::string list;
   for (const std::string& name : names) {
     if (!list.empty()) list += ",";

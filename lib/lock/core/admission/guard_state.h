@@ -6,6 +6,8 @@
 #ifndef HOLDFAST_LOCK_CORE_ADMISSION_GUARD_STATE_H_
 #define HOLDFAST_LOCK_CORE_ADMISSION_GUARD_STATE_H_
 
+#include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -62,6 +64,17 @@ inline Disposability DisposabilityOf(const Endpoint& only_server) {
 
 // The settings that determine which nodes may vote.
 struct AdmissionOptions {
+  bool IsSeat(int node) const { return !tags.empty() && !tags[node].empty(); }
+  // Whether the user trusts failovers, and the node is a server behind one address (F9).
+  bool TrustsFailover(int node, const HandshakeResult& handshake) const {
+    return trust_failover && !IsSeat(node) && !handshake.group;
+  }
+  milliseconds NodeTimeoutOf(const HandshakeResult& seat) const {
+    return NodeTimeout(cluster_node_timeout, seat.cluster_node_timeout);
+  }
+  // Whether this client adds its key prefix to each node's list of the prefixes in use.
+  bool records_key_prefix() const { return key_prefix && prefix_check.records; }
+
   std::vector<std::string> nodes;  // The name of each node, for messages.
   // For each node, the hash tag at the start of its keys if it is a *seat*: a fixed hash slot of a
   // Redis Cluster that votes as one node. Other nodes have an empty tag. The list may be empty if
@@ -160,6 +173,17 @@ enum class WatchState {
   kRefuses,    // The master may have been replaced, or cannot be checked.
 };
 
+// Why a connected node must not vote. The handshake shows all reasons but the first.
+enum class GuardRefusal {
+  kNone,
+  kOtherConfiguration,  // The node or its cluster stores another configuration.
+  kReplica,
+  kNoRunId,
+  kNotInCluster,  // The node is a seat, but its server is not part of a Redis Cluster.
+  kInCluster,     // The node is not a seat, but its server is part of a Redis Cluster.
+  kSameServer,    // An earlier node is connected to the same server.
+};
+
 // The script calls that check or change whether a node may grant locks.
 enum class GuardRequest {
   kNone,
@@ -181,6 +205,7 @@ struct GuardHistory {
   std::string server_change;
   // The node has had Holdfast's metadata before, so if that is missing, the node has lost data.
   bool had_metadata = false;
+  bool may_have_had_locks = false;  // An answer has shown the node open, or with a fencing counter.
   // At the last check, the guard had shadows: copies of the keys that must survive an eviction.
   bool has_shadows = false;
 
@@ -236,9 +261,7 @@ struct GuardConnection {
   bool is_guard_info_current = false;
   NodeProblem request_problem;  // Why the last request failed.
   std::string config_mismatch;  // How the stored configuration differs from ours, or empty.
-  std::string refusal;          // Why the node must not vote, or empty.
-  // The refusal follows from the handshake alone, for example because the server is a replica.
-  bool is_refused_by_handshake = false;
+  GuardRefusal refusal = GuardRefusal::kNone;
   // The setup could give a lock two holders, and the user has not acknowledged that risk.
   bool is_risky = false;
   WatchState watch_state = WatchState::kCounts;
@@ -263,24 +286,36 @@ struct GuardAnswer {
   // The answer describes what a client that takes locks would have stored. So a quarantine exists
   // only for this client, which is read-only.
   bool is_unstored = false;
+  // The last answer EMPTY has said that an operator has ordered a quarantine.
+  bool is_forced_while_empty = false;
   std::vector<std::string> other_prefixes;  // The key prefixes that other clients use.
 };
 
 // What a client knows about one node and its *guard*, the Redis hash that records whether the node
-// may grant locks. Each member has its own lifetime. Only Admission changes this struct.
+// may grant locks. Each member has its own lifetime. Only Admission and its parts change it.
 struct GuardState {
   bool is_connected() const { return connection.is_up; }
   const HandshakeResult& handshake() const { return connection.handshake; }
   const ServerInfo& info() const { return connection.handshake.info; }
+  // A server reports whole seconds, which can be up to a second more than its real uptime.
+  std::chrono::seconds least_uptime() const {
+    return std::chrono::seconds(std::max<std::int64_t>(info().uptime_s - 1, 0));
+  }
   bool has_pending_request() const { return connection.pending_request != GuardRequest::kNone; }
   bool has_request_failed() const { return !connection.request_problem.reason.empty(); }
   // Whether the node must not vote, for example because it has another configuration.
-  bool is_refused() const { return !connection.refusal.empty(); }
+  bool is_refused() const { return connection.refusal != GuardRefusal::kNone; }
+  bool is_refused_by_handshake() const {
+    return is_refused() && connection.refusal != GuardRefusal::kOtherConfiguration;
+  }
   // Whether the node's last answer about its right to vote can be relied on.
   bool has_usable_guard_info() const { return connection.is_guard_info_current && !is_refused(); }
   // Whether the node is known to be out of quarantine, and so grants locks.
   bool is_open() const { return has_usable_guard_info() && !answer.pass.empty(); }
   bool is_quarantined() const { return has_usable_guard_info() && answer.pass.empty(); }
+  bool is_paused_by_trusted_failover() const {
+    return is_quarantined() && answer.quarantine_cause == QuarantineCause::kTrustedFailover;
+  }
 
   GuardHistory history = {};
   GuardConnection connection = {};

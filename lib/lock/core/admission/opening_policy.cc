@@ -14,8 +14,9 @@ bool OpeningPolicy::ShouldEndQuarantine(int index) const {
 
 bool OpeningPolicy::IsLeavingQuarantine(int index) const {
   const GuardState& node = nodes_[index];
-  if (!MayEndQuarantines() || !node.is_quarantined() || !node.answer.was_quarantine_over)
+  if (!MayEndQuarantines() || !node.is_quarantined() || !node.answer.was_quarantine_over) {
     return false;
+  }
   // The startup does not wait for an excluded seat, except through a node that needs its counter.
   const auto is_awaited_despite_filter = [](const GuardState& other) {
     return other.history.exclusion && !other.history.has_first_check_ended;

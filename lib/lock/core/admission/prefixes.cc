@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cstddef>
 #include <cstdint>
+#include <ranges>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -44,7 +45,7 @@ std::vector<std::string> OtherPrefixes(std::string_view list, std::string_view o
     const bool has_valid_length = entry.size() % 2 == 1;
     if (!has_valid_length || entry == own_entry) continue;
     const absl::string_view digits = entry.substr(1);
-    if (!std::all_of(digits.begin(), digits.end(), absl::ascii_isxdigit)) continue;
+    if (!std::ranges::all_of(digits, absl::ascii_isxdigit)) continue;
     // The digits are decoded by hand, because the only absl::HexStringToBytes that old versions of
     // Abseil have is deprecated in new ones.
     std::string& prefix = others.emplace_back();
@@ -58,8 +59,7 @@ std::vector<std::string> OtherPrefixes(std::string_view list, std::string_view o
 }
 
 std::string PrefixConflictText(std::string_view own, std::span<const std::string> others) {
-  std::vector<std::string> quoted;
-  for (const std::string& other : others) quoted.push_back(QuotedPrefix(other));
+  const auto quoted = others | std::views::transform(QuotedPrefix) | std::ranges::to<std::vector>();
   return absl::StrCat("other clients use the key prefix", others.size() == 1 ? " " : "es ",
                       Joined(quoted), ", and this one uses ", QuotedPrefix(own),
                       ", so they neither see nor exclude each other's locks");

@@ -9,9 +9,10 @@ void Reconfiguration::Start(bool has_conflicting_quorum) {
   replaced_max_ttl_ = milliseconds(0);
   for (int index = 0; index < std::ssize(nodes_); ++index) {
     const GuardState& node = nodes_[index];
-    if (node.is_connected() && !node.connection.is_refused_by_handshake) due_on_.set(index);
-    if (has_conflicting_quorum)
+    if (node.is_connected() && !node.is_refused_by_handshake()) due_on_.set(index);
+    if (has_conflicting_quorum) {
       replaced_max_ttl_ = std::max(replaced_max_ttl_, node.history.other_max_ttl);
+    }
   }
 }
 

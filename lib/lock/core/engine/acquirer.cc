@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "lock/core/failure.h"
+#include "lock/core/messages/node_problems.h"
 
 namespace holdfast::core {
 namespace {
@@ -526,7 +527,7 @@ void Acquirer::ExtendWaitForRestartOrFailover(Acquisition& call, TimePoint now) 
   for (const int node : context_.all_nodes()) {
     const std::optional<milliseconds> left = admission.QuarantineTimeLeft(node, now);
     if (!left) continue;
-    const NodeCause cause = admission.Problem(node, now).cause;
+    const NodeCause cause = ProblemOfAdmission(admission, node, now).cause;
     if (cause != NodeCause::kRestarted && cause != NodeCause::kTrustedFailover) continue;
     call.outlasts_quarantine = true;
     call.deadline = std::max(call.deadline, context_.Deadline(now + *left));

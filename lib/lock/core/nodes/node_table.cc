@@ -5,8 +5,8 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
-#include "lock/core/admission/failover_cost.h"
 #include "lock/core/connections/refusals.h"
+#include "lock/core/messages/node_warnings.h"
 #include "lock/core/messages/usual_remedies.h"
 #include "redis/core/errors.h"
 #include "scripts/scripts.h"
@@ -45,6 +45,7 @@ NodeTable::NodeTable(Context& context, Transport& transport, TimePoint now)
       admission_(context.options.admission),
       startup_gate_(context, now),
       nodes_(context.node_count()),
+      watches_(nodes_.size()),
       backlogs_(nodes_.size()) {}
 
 // To callers, an excluded seat is down and refuses the client, whatever its connection does.
@@ -53,10 +54,7 @@ void NodeTable::OnExclusionChanged(int node, const std::optional<Exclusion>& exc
   admission_.SetExclusion(node, exclusion);
   SetProblem(node, {Vote::kDown, kStillConnecting});
   if (!exclusion) return;
-  // An observer that has heard of the seat before must learn that it no longer votes.
-  const bool is_new = nodes_[node].reported_state == VotingState::kUnknown;
-  nodes_[node].problem = {
-      .vote = Vote::kRefused, .reason = exclusion->reason, .is_intended = is_new};
+  reporter_.OnExcluded(node, *exclusion);
   expected_back_.reset(node);
   StopAwaitingReconnect(node);
   ReportStateChange(node, now);
@@ -67,7 +65,7 @@ void NodeTable::SetProblem(int node, NodeProblem problem) {
   if (admission_.exclusion(node)) {
     admission_.OnExcludedSeatUnreachable(node, std::move(problem.reason));
   } else {
-    nodes_[node].problem = std::move(problem);
+    reporter_.SetProblem(node, std::move(problem));
   }
 }
 
@@ -101,13 +99,13 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   nodes_[node].precise_clock_offset_us.reset();
   backlogs_.OnConnected(node);
   admission_.OnConnected(node, handshake, now);
-  nodes_[node].watch = ReplicaWatch(handshake, context_.options.admission);
+  watches_[node] = ReplicaWatch(handshake, context_.options.admission);
   AdoptWatchState(node);
 }
 
 void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   // A node whose verdict is being renewed has been a voter until just now.
-  const bool awaits_verdict = reconnecting_.test(node) && nodes_[node].watch.is_renewing();
+  const bool awaits_verdict = reconnecting_.test(node) && watches_[node].is_renewing();
   StopAwaitingReconnect(node);
   const bool was_voter = admission_.voters().test(node) || awaits_verdict;
   if (problem.reconnects && startup_gate_.is_open() && was_voter) AwaitReconnect(node, now);
@@ -119,7 +117,7 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   }
   SetProblem(node, WithUsualRemedies(std::move(problem), style()));
   admission_.OnDisconnected(node);
-  nodes_[node].watch = ReplicaWatch();
+  watches_[node] = ReplicaWatch();
   AdoptWatchState(node);
   RecordFirstCheck(node, now);
   AdvanceAdmission(node, now);
@@ -159,13 +157,10 @@ void NodeTable::OnNotOpen(int node, TimePoint now) {
 }
 
 void NodeTable::OnEvictionPolicyChanged(int node, std::string policy, TimePoint now) {
-  const std::string old_warning = admission_.Warning(node);
+  const std::string old_warning = WarningText(admission_, node);
   admission_.OnEvictionPolicyChanged(node, std::move(policy));
   SendGuardRequests(now);
-  const std::string warning = admission_.Warning(node);
-  Observer* const observer = context_.options.observer;
-  if (observer == nullptr || warning.empty() || warning == old_warning) return;
-  observer->OnNodeWarning(context_.options.admission.nodes[node], warning);
+  reporter_.WarnIfChanged(node, old_warning);
 }
 
 void NodeTable::AdvanceAdmission(int node, TimePoint now) {
@@ -198,7 +193,7 @@ void NodeTable::SendGuardRequests(TimePoint now) {
   TimePoint next_check_at = kNever;
   for (int node = 0; node < context_.node_count(); ++node) {
     if (admission_.MayUseGuard(node)) {
-      ReplicaWatch& watch = nodes_[node].watch;
+      ReplicaWatch& watch = watches_[node];
       if (now >= watch.due_at()) {
         watch.StartCheck(now);
         SendWatchCheck(node, /*with_text=*/false, now);
@@ -215,13 +210,13 @@ void NodeTable::SendGuardRequests(TimePoint now) {
 void NodeTable::SendWatchCheck(int node, bool with_text, TimePoint now) {
   ScriptCall call(kWatchScript, with_text);
   call.Key(admission_.guard_key(node));
-  nodes_[node].watch.WriteArguments(call);
+  watches_[node].WriteArguments(call);
   const Tag tag = kWatchTag + (with_text ? kWithScriptTextBit : 0);
   transport_.Send(node, std::span(&tag, 1), call, /*urgent=*/true, now);
 }
 
 void NodeTable::OnWatchReply(int node, ReplyView reply, TimePoint now) {
-  ReplicaWatch& watch = nodes_[node].watch;
+  ReplicaWatch& watch = watches_[node];
   const ReplicaWatch::Action action =
       reply.is_error() ? watch.OnError(ProblemOfReply(node, kWatchScript, reply.text()))
                        : watch.OnAnswer(reply);
@@ -233,23 +228,23 @@ void NodeTable::OnWatchReply(int node, ReplyView reply, TimePoint now) {
 }
 
 void NodeTable::OnOtherMaster(int node, const ServerInfo& other, TimePoint now) {
-  nodes_[node].watch.OnOtherMaster(other);
+  watches_[node].OnOtherMaster(other);
   AdoptWatchState(node);
   AdvanceAdmission(node, now);
 }
 
 void NodeTable::AdoptWatchState(int node) {
-  admission_.SetWatchState(node, nodes_[node].watch.state());
+  admission_.SetWatchState(node, watches_[node].state());
   verdicts_valid_until_ = kNever;
-  for (const Node& each : nodes_) {
-    verdicts_valid_until_ = std::min(verdicts_valid_until_, each.watch.valid_until());
+  for (const ReplicaWatch& watch : watches_) {
+    verdicts_valid_until_ = std::min(verdicts_valid_until_, watch.valid_until());
   }
 }
 
 bool NodeTable::does_quorum_await_verdicts() const {
   NodeSet renewing;
   for (const int node : reconnecting_) {
-    if (nodes_[node].watch.is_renewing()) renewing.set(node);
+    if (watches_[node].is_renewing()) renewing.set(node);
   }
   const NodeSet voters = admission_.voters();
   return voters.count() < context_.quorum() && (voters | renewing).count() >= context_.quorum();
@@ -258,9 +253,9 @@ bool NodeTable::does_quorum_await_verdicts() const {
 void NodeTable::AwaitNewVerdicts(TimePoint now) {
   for (const int node : connected_) {
     const bool was_voter = admission_.voters().test(node);
-    nodes_[node].watch.ExpireVerdict(now);
+    watches_[node].ExpireVerdict(now);
     AdoptWatchState(node);
-    if (was_voter && nodes_[node].watch.is_renewing()) AwaitReconnect(node, now);
+    if (was_voter && watches_[node].is_renewing()) AwaitReconnect(node, now);
   }
   SendGuardRequests(now);
 }
@@ -306,7 +301,7 @@ void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) 
     admission_.OnNoAnswer(node, ProblemOfReply(node, ScriptOf(request), reply.text()), now);
   }
   AdvanceAdmission(node, now);
-  WarnAboutPrefixes(node);
+  reporter_.WarnAboutPrefixes(node);
 }
 
 NodeProblem NodeTable::ProblemOfReply(int node, const Script& script,
@@ -317,42 +312,9 @@ NodeProblem NodeTable::ProblemOfReply(int node, const Script& script,
   return WithUsualRemedies(std::move(problem), style());
 }
 
-void NodeTable::WarnAboutPrefixes(int node) {
-  Observer* const observer = context_.options.observer;
-  if (has_warned_of_prefixes_ || observer == nullptr) return;
-  const std::string warning = admission_.PrefixWarning(node);
-  if (warning.empty()) return;
-  has_warned_of_prefixes_ = true;
-  observer->OnNodeWarning(context_.options.admission.nodes[node], warning);
-}
-
 void NodeTable::ReportStateChange(int node, TimePoint now) {
-  const VotingState voting_state = admission_.voting_state(node);
-  if (voting_state == nodes_[node].reported_state || voting_state == VotingState::kUnknown) return;
-  if (voting_state == VotingState::kDown && reconnecting_.test(node)) return;
-  nodes_[node].reported_state = voting_state;
-  if (voting_state == VotingState::kDown) ++nodes_[node].event_counts.downs;
-  if (voting_state == VotingState::kQuarantined) ++nodes_[node].event_counts.quarantines;
-  if (voting_state == VotingState::kVoting) ++nodes_[node].event_counts.ups;
-  Observer* const observer = context_.options.observer;
-  if (observer == nullptr) return;
-  const std::string& name = context_.options.admission.nodes[node];
-  if (voting_state == VotingState::kVoting) {
-    observer->OnNodeUp(name);
-    const std::string warning = admission_.Warning(node);
-    if (!warning.empty()) observer->OnNodeWarning(name, warning);
-    return;
-  }
-  const NodeProblem problem = ProblemOf(node, now);
-  const std::string& why = problem.reason;
-  if (voting_state == VotingState::kDown) {
-    if (!problem.is_intended) observer->OnNodeDown(name, why);
-  } else if (voting_state == VotingState::kQuarantined) {
-    observer->OnNodeQuarantined(name, why,
-                                admission_.QuarantineTimeLeft(node, now).value_or(milliseconds(0)));
-  } else {
-    observer->OnNodeRefused(name, why);
-  }
+  const bool is_down = admission_.voting_state(node) == VotingState::kDown;
+  if (!is_down || !reconnecting_.test(node)) reporter_.ReportStateChange(node, now);
 }
 
 // All nodes are visited, because an event on one node can complete the check of another, which may
@@ -405,7 +367,7 @@ void NodeTable::Reconfigure(NodeStatusesCallback done, TimePoint now) {
 void NodeTable::StartReconfiguration(TimePoint now) {
   admission_.StartReconfiguration();
   for (const int node : connected_) {
-    if (admission_.MayUseGuard(node)) nodes_[node].watch.ForgetReplicas();
+    if (admission_.MayUseGuard(node)) watches_[node].ForgetReplicas();
   }
   SendGuardRequests(now);
   FinishReconfigureIfDone(now);
@@ -413,8 +375,8 @@ void NodeTable::StartReconfiguration(TimePoint now) {
 
 void NodeTable::FinishReconfigureIfDone(TimePoint now) {
   if (reconfigure_waiters_.empty() || !startup_gate_.is_startup_over()) return;
-  const auto is_forgetting = [](const Node& node) { return node.watch.is_forgetting(); };
-  if (admission_.is_reconfiguring() || std::ranges::any_of(nodes_, is_forgetting)) return;
+  const bool is_forgetting = std::ranges::any_of(watches_, &ReplicaWatch::is_forgetting);
+  if (admission_.is_reconfiguring() || is_forgetting) return;
   CompleteWaiters(reconfigure_waiters_, now);
 }
 
@@ -435,84 +397,6 @@ std::optional<int> NodeTable::QuorumCompletingNode() const {
   return backlogs_.QuorumCompletingNode(admission_.voters(), context_.quorum());
 }
 
-NodeProblem NodeTable::ProblemOf(int node, TimePoint now, bool heeds_risks) const {
-  if (!connected_.test(node)) return nodes_[node].problem;
-  if (heeds_risks && admission_.voting_state(node) == VotingState::kRisky) {
-    return admission_.ProblemOfRisks(node);
-  }
-  if (admission_.voting_state(node) == VotingState::kCutOff) return nodes_[node].watch.Problem();
-  return WithUsualRemedies(admission_.Problem(node, now), style());
-}
-
-std::optional<FailoverCost> NodeTable::FailoverCostOf(int node) const {
-  const std::optional<milliseconds> overlap = admission_.ExpectedOverlap(node);
-  if (!overlap) return std::nullopt;
-  const EngineOptions& options = context_.options;
-  if (admission_.TrustsFailover(node) && admission_.server_info(node).shows_promotions) {
-    return CostOfTrustedFailover(options.drift_factor);
-  }
-  FailoverCost cost = CostOfFailover(*overlap, options.admission.max_ttl, options.drift_factor);
-  cost.needs_decision = admission_.NeedsFailoverDecision(node);
-  return cost;
-}
-
-std::vector<NodeStatus> NodeTable::Statuses(TimePoint now, bool heeds_risks) const {
-  std::vector<NodeStatus> statuses;
-  for (int node = 0; node < context_.node_count(); ++node) {
-    NodeStatus& status = statuses.emplace_back();
-    status.node = context_.options.admission.nodes[node];
-    status.server = admission_.server(node);
-    const VotingState state =
-        heeds_risks ? admission_.voting_state(node) : admission_.state_apart_from_risks(node);
-    status.ready = state == VotingState::kVoting;
-    status.vote = Vote::kGranted;
-    if (!status.ready) {
-      NodeProblem problem = ProblemOf(node, now, heeds_risks);
-      status.vote = problem.vote;
-      status.cause = problem.cause;
-      status.reason = std::move(problem.reason);
-      status.remedies = std::move(problem.remedies);
-    }
-    if (const std::optional<Exclusion>& exclusion = admission_.exclusion(node)) {
-      status.excluded_server = exclusion->server;
-      continue;
-    }
-    if (state != VotingState::kRisky) status.votes_in = admission_.QuarantineTimeLeft(node, now);
-    status.warning = admission_.Warning(node);
-    status.warning_remedies = admission_.RemediesForWarnings(node);
-    status.warning_without_failover = admission_.Warning(node, Admission::Detail::kWithoutFailover);
-    status.other_key_prefixes = admission_.other_prefixes(node);
-    status.failover = FailoverCostOf(node);
-    status.watched_replicas = watched_replicas(node);
-    if (!connected_.test(node)) continue;
-    const ServerInfo& info = admission_.server_info(node);
-    status.may_restart_empty = !info.aof && !status.failover;
-    status.hides_replication = !info.shows_promotions;
-    status.unchecked_addresses = admission_.unchecked_addresses(node);
-    status.memory = {.maxmemory = info.maxmemory,
-                     .policy = info.maxmemory_policy,
-                     .guard_key = std::string(admission_.guard_key(node))};
-  }
-  return statuses;
-}
-
-void NodeTable::FillNodeStats(Stats& stats, TimePoint now) const {
-  stats.nodes = nodes_.size();
-  stats.nodes_voting = static_cast<std::uint64_t>(admission_.voters().count());
-  stats.quorum = static_cast<std::uint64_t>(context_.quorum());
-  for (int node = 0; node < context_.node_count(); ++node) {
-    NodeStats& node_stats = stats.per_node.emplace_back(nodes_[node].event_counts);
-    node_stats.node = context_.options.admission.nodes[node];
-    node_stats.connected = connected_.test(node);
-    node_stats.voting = admission_.voters().test(node);
-    node_stats.warning = !admission_.Warning(node).empty();
-    node_stats.votes_in = admission_.QuarantineTimeLeft(node, now).value_or(milliseconds(0));
-    stats.node_ups += node_stats.ups;
-    stats.node_downs += node_stats.downs;
-    stats.node_quarantines += node_stats.quarantines;
-  }
-}
-
 NodeSet NodeTable::RefusingNodes(TolerableProblems tolerable) const {
   NodeSet refusing;
   for (int node = 0; node < context_.node_count(); ++node) {
@@ -527,7 +411,7 @@ bool NodeTable::IsRefusing(int node, TolerableProblems tolerable) const {
     return state == VotingState::kRefused || state == VotingState::kRisky ||
            nodes_lacking_command_.test(node);
   }
-  const NodeProblem& problem = nodes_[node].problem;
+  const NodeProblem& problem = last_problem(node);
   // If a connection has worked before, the certificates are probably just being rotated.
   const bool awaits_certificate = tolerable.bad_certificate || expected_back_.test(node);
   if (!awaits_certificate && detail::IsAboutCertificate(problem.cause)) return true;
@@ -602,7 +486,7 @@ std::int64_t NodeTable::ToNodeMicros(TimePoint time) const {
   }
   if (offsets.empty()) return 0;
   const auto middle = offsets.begin() + std::ssize(offsets) / 2;
-  std::nth_element(offsets.begin(), middle, offsets.end());
+  std::ranges::nth_element(offsets, middle);
   return MicrosOf(time) + *middle;
 }
 

@@ -23,8 +23,8 @@ TEST(RefusalTest, NodeOfAnotherConfigurationSaysHowItDiffers) {
   AdmissionHarness h = WithFingerprint();
   Mismatch(h, 0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
-  EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kRefused);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("for quorum 3, not 2"));
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).vote, Vote::kRefused);
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason, HasSubstr("for quorum 3, not 2"));
 }
 
 TEST(RefusalTest, NodeOfAnotherConfigurationIsAskedAgainAfterFiveSeconds) {
@@ -50,7 +50,7 @@ TEST(RefusalTest, NobodyVotesWhileAnotherConfigurationHasAQuorum) {
   EXPECT_EQ(h.admission.voters().count(), 2U);
   Mismatch(h, 0, kOfOneNode);
   EXPECT_EQ(h.admission.voters().count(), 0U);
-  EXPECT_EQ(h.admission.Problem(1, h.now).vote, Vote::kRefused);
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 1, h.now).vote, Vote::kRefused);
   EXPECT_EQ(h.admission.voters_for_extension(h.now).count(), 2U) << "leases that are held are kept";
   h.admission.OnDisconnected(0);
   EXPECT_EQ(h.admission.voters().count(), 0U) << "other clients may still reach it";
@@ -84,7 +84,7 @@ TEST(RefusalTest, ReplicaIsNeverAsked) {
   replica.info.replica = true;
   h.Connect(0, replica);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("replica"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason, HasSubstr("replica"));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever) << "nothing of it changes with time";
 }
@@ -99,7 +99,7 @@ TEST(RefusalTest, ServerBehindTwoAddressesHasOneVote) {
   h.AnswerState(1);
   EXPECT_EQ(h.admission.voting_state(1), VotingState::kVoting);
   EXPECT_EQ(h.admission.voting_state(2), VotingState::kRefused);
-  EXPECT_THAT(h.admission.Problem(2, h.now).reason, HasSubstr("the same server as n1"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 2, h.now).reason, HasSubstr("the same server as n1"));
   EXPECT_EQ(h.Next(2), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever);
 }

@@ -13,7 +13,7 @@ std::string WarningFor(int replicas, bool limited, std::optional<int> min_replic
   greeting.info.cluster = cluster;
   greeting.min_replicas = min_replicas;
   h.Connect(0, greeting);
-  return h.admission.Warning(0);
+  return WarningText(h.admission, 0);
 }
 
 TEST(ReplicasAdmissionTest, WarnsUnlessAWritingMasterHasAMajority) {

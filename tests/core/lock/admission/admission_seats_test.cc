@@ -82,12 +82,13 @@ TEST(SeatAdmissionTest, SaysThatItsSlotIsWithAnotherServer) {
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.guards[1] = {.open = false, .till = h.now + 31s};
   h.AnswerState(1);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason,
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason,
               StartsWith("its slot has moved to another server, so it must wait another 31 s"));
   h.Connect(1, SeatGreeting(5));
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("moved to another server"))
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason,
+              HasSubstr("moved to another server"))
       << "also on the next connection to it";
 }
 
@@ -101,28 +102,29 @@ TEST(SeatAdmissionTest, NamesTheFailoverAfterAPromotion) {
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.guards[1] = {.open = false, .till = h.now + 35s};
   h.AnswerState(1);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("failover"));
-  EXPECT_EQ(h.admission.ExpectedOverlap(1), 5s);
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason, HasSubstr("failover"));
+  EXPECT_EQ(ExpectedOverlap(h.admission, 1), 5s);
 }
 
 TEST(SeatAdmissionTest, SaysNoMoreThanItKnowsOfWhyItIsShut) {
   AdmissionHarness h(SeatOptions());
   h.guards[1] = {.open = false, .till = h.now + 31s};
   AdmitSeat(h, 1);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason,
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason,
               StartsWith("it may have lost its locks, so it must wait another 31 s"));
   HandshakeResult promoted = SeatGreeting(1);
   promoted.info.promotion_offset = "672";
   h.Connect(1, promoted);
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("a replica's data"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason, HasSubstr("a replica's data"));
   HandshakeResult restarted = SeatGreeting(1);
   restarted.info.run_id = "anew";
   h.Connect(1, restarted);
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("its server was restarted"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason,
+              HasSubstr("its server was restarted"));
 }
 
 TEST(SeatAdmissionTest, ForgetsWhyItWasShutOnceItVotes) {
@@ -136,7 +138,8 @@ TEST(SeatAdmissionTest, ForgetsWhyItWasShutOnceItVotes) {
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.guards[1] = {.open = false, .till = h.now + 31s};
   h.AnswerState(1);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("it may have lost its locks"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason,
+              HasSubstr("it may have lost its locks"));
 }
 
 TEST(SeatAdmissionTest, SeatsOfOneClusterMayShareAServer) {
@@ -149,16 +152,16 @@ TEST(SeatAdmissionTest, SeatsOfOneClusterMayShareAServer) {
     EXPECT_EQ(h.admission.voting_state(node), VotingState::kVoting);
   }
   EXPECT_THAT(
-      h.admission.Warning(0),
+      WarningText(h.admission, 0),
       HasSubstr(
           "it shares its master 127.0.0.1:7000 with {1x3}. To accept this and hide the warning"));
   EXPECT_THAT(
-      h.admission.Warning(2),
+      WarningText(h.admission, 2),
       HasSubstr(
           "it shares its master 127.0.0.1:7000 with {54h}. To accept this and hide the warning"));
-  EXPECT_EQ(h.admission.Warning(1), "");
+  EXPECT_EQ(WarningText(h.admission, 1), "");
   h.admission.OnDisconnected(2);
-  EXPECT_EQ(h.admission.Warning(0), "");
+  EXPECT_EQ(WarningText(h.admission, 0), "");
 }
 
 TEST(SeatAdmissionTest, WarnsOfEvictionAndOfASharedServer) {
@@ -166,8 +169,8 @@ TEST(SeatAdmissionTest, WarnsOfEvictionAndOfASharedServer) {
   HandshakeResult evicting = SeatGreeting(0);
   evicting.info.maxmemory_policy = "allkeys-lru";
   for (const int node : {0, 1, 2}) h.Connect(node, evicting);
-  EXPECT_THAT(h.admission.Warning(0), HasSubstr("allkeys-lru"));
-  EXPECT_THAT(h.admission.Warning(0),
+  EXPECT_THAT(WarningText(h.admission, 0), HasSubstr("allkeys-lru"));
+  EXPECT_THAT(WarningText(h.admission, 0),
               HasSubstr("`; it shares its master 127.0.0.1:7000 with {fjl}, {1x3}"));
 }
 
@@ -179,7 +182,7 @@ TEST(SeatAdmissionTest, AnEvenNumberOfGroupsIsBlamedForASharedMasterOfSeveral) {
     HandshakeResult greeting = SeatGreeting(0);
     greeting.replicas_of_only_master = replicas_of_only_master;
     for (const int node : {0, 1}) h.Connect(node, greeting);
-    return h.admission.Warning(0);
+    return WarningText(h.admission, 0);
   };
   EXPECT_THAT(warning_for(2, std::nullopt), HasSubstr("odd number of groups near a third"));
   EXPECT_THAT(warning_for(3, std::nullopt), AllOf(HasSubstr("shares"), Not(HasSubstr("odd"))));
@@ -202,10 +205,10 @@ class OnlyMasterTest : public ::testing::Test {
   std::string Warning() const {
     AdmissionHarness h(options_);
     for (const int node : {0, 1, 2}) h.Connect(node, master_);
-    const std::string warning = h.admission.Warning(0);
-    EXPECT_EQ(h.admission.Warning(0, Admission::Detail::kWithoutFailover), warning);
-    EXPECT_EQ(h.admission.Warning(1), "") << "once is enough for all seats";
-    EXPECT_FALSE(h.admission.NeedsFailoverDecision(0)) << "there is no trust to offer";
+    const std::string warning = WarningText(h.admission, 0);
+    EXPECT_EQ(WarningText(h.admission, 0, WarningDetail::kWithoutFailover), warning);
+    EXPECT_EQ(WarningText(h.admission, 1), "") << "once is enough for all seats";
+    EXPECT_FALSE(NeedsFailoverDecision(h.admission, 0)) << "there is no trust to offer";
     return warning;
   }
 
@@ -267,14 +270,15 @@ TEST(SeatAdmissionTest, ServerOfTwoVotersHasOneVote) {
   AdmitSeat(h, 1);
   h.Connect(2, SeatGreeting(1));
   EXPECT_EQ(h.admission.voting_state(2), VotingState::kRefused);
-  EXPECT_THAT(h.admission.Problem(2, h.now).reason, HasSubstr("the same server as n1"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 2, h.now).reason, HasSubstr("the same server as n1"));
 }
 
 TEST(SeatAdmissionTest, NodeOfAClusterIsNoIndependentNode) {
   AdmissionHarness h(3, 2);
   h.Connect(0, SeatGreeting(0));
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("so list it in `clusters`"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
+              HasSubstr("so list it in `clusters`"));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
 }
 
@@ -282,7 +286,7 @@ TEST(SeatAdmissionTest, IndependentNodeIsNoSeat) {
   AdmissionHarness h(SeatOptions());
   h.Connect(1, AdmissionHarness::GreetingOf(1));
   EXPECT_EQ(h.admission.voting_state(1), VotingState::kRefused);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("list it in `nodes`"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason, HasSubstr("list it in `nodes`"));
   EXPECT_EQ(h.Next(1), Admission::Request::kNone);
 }
 

@@ -67,7 +67,7 @@ TEST(AdmissionTest, DurableNodeWhoseClockWasSetBackIsNotTrusted) {
 std::string ReasonOfWait(AdmissionHarness& h, std::string_view cause) {
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.Answer(0, {"STATE", "", ":30000", ":0", "0", ":0", "42", "77", cause, "run0"});
-  return h.admission.Problem(0, h.now).reason;
+  return ProblemOfAdmission(h.admission, 0, h.now).reason;
 }
 
 TEST(AdmissionTest, AFirstQuarantineNamesItsRemediesAndIsCheckedEachSecond) {
@@ -101,8 +101,8 @@ TEST(AdmissionTest, AReaderTellsANewServerFromAForcedQuarantine) {
   ASSERT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.Answer(0, {"EMPTY"});
   h.Answer(1, {"EMPTY", "forced"});
-  EXPECT_EQ(h.admission.Problem(0, h.now).cause, NodeCause::kNotSetUp);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("an operator"));
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).cause, NodeCause::kNotSetUp);
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason, HasSubstr("an operator"));
 }
 
 TEST(AdmissionTest, ReconnectedNodeIsAskedAnew) {
@@ -173,7 +173,7 @@ TEST(AdmissionTest, ShutNodeIsQuarantinedAndTellsForHowLong) {
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kQuarantined);
   h.now += 2s;
   EXPECT_EQ(h.admission.QuarantineTimeLeft(0, h.now), 27s);
-  const NodeProblem problem = h.admission.Problem(0, h.now);
+  const NodeProblem problem = ProblemOfAdmission(h.admission, 0, h.now);
   EXPECT_EQ(problem.vote, Vote::kQuarantined);
   EXPECT_THAT(
       problem.reason,
@@ -185,7 +185,8 @@ TEST(AdmissionTest, NodeThatStartedLongAgoMayHaveLostItsLocks) {
   AdmissionHarness h(3, 2);
   h.guards[0] = {.open = false, .till = h.now + 29s};
   h.Admit(0);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("may have lost its locks"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
+              HasSubstr("may have lost its locks"));
 }
 
 TEST(AdmissionTest, NodeAskedForNothingButTimeSaysWhatItWaitsFor) {
@@ -193,9 +194,11 @@ TEST(AdmissionTest, NodeAskedForNothingButTimeSaysWhatItWaitsFor) {
   h.guards[0].open = false;
   h.Admit(0);
   EXPECT_EQ(h.admission.QuarantineTimeLeft(0, h.now), std::nullopt);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("its wait is just ending"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
+              HasSubstr("its wait is just ending"));
   h.RunUntil(h.now + 10ms);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("waiting for the other nodes"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
+              HasSubstr("waiting for the other nodes"));
 }
 
 TEST(AdmissionTest, ErrorIsShownAndAskedAgainAfterAWhile) {
@@ -204,8 +207,8 @@ TEST(AdmissionTest, ErrorIsShownAndAskedAgainAfterAWhile) {
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.admission.OnNoAnswer(0, {Vote::kDenied, "NOPERM no permission"}, h.now);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
-  EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kDenied);
-  EXPECT_EQ(h.admission.Problem(0, h.now).reason, "NOPERM no permission");
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).vote, Vote::kDenied);
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).reason, "NOPERM no permission");
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), h.now + 500ms);
   h.now += 500ms;
@@ -223,7 +226,7 @@ TEST(AdmissionTest, AnswerOfUnknownFormIsAnError) {
     EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
     h.Answer(0, answer);
     EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
-    EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kError);
+    EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).vote, Vote::kError);
   }
 }
 
@@ -244,7 +247,7 @@ TEST(AdmissionTest, CounterMarkThatIsNoneIsAnError) {
     h.Connect(0);
     EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
     h.Answer(0, {"STATE", "", ":0", mark, "0", ":0", "42", "0", ""});
-    EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kError) << mark;
+    EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).vote, Vote::kError) << mark;
   }
 }
 
@@ -343,10 +346,10 @@ TEST(AdmissionTest, EvictionPolicyIsAWarning) {
   HandshakeResult evicting = AdmissionHarness::GreetingOf(0);
   evicting.info.maxmemory_policy = "allkeys-lru";
   h.Connect(0, evicting);
-  EXPECT_THAT(h.admission.Warning(0), HasSubstr("allkeys-lru"));
+  EXPECT_THAT(WarningText(h.admission, 0), HasSubstr("allkeys-lru"));
   evicting.info.maxmemory_policy = "noeviction";
   h.Connect(0, evicting);
-  EXPECT_EQ(h.admission.Warning(0), "");
+  EXPECT_EQ(WarningText(h.admission, 0), "");
 }
 
 TEST(AdmissionTest, NodeThatForgetsNothingIsNewOrLostItsData) {
@@ -357,13 +360,13 @@ TEST(AdmissionTest, NodeThatForgetsNothingIsNewOrLostItsData) {
   h.Connect(0, greeting);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.AnswerState(0);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason,
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
               StartsWith("it is new or has lost its data, so it must wait another 29 s"));
 }
 
 TEST(AdmissionTest, OfAWaitAtAFirstUseTheWayOutIsNamed) {
   AdmissionHarness h(2, 2);
-  const auto reason = [&] { return h.admission.Problem(0, h.now).reason; };
+  const auto reason = [&] { return ProblemOfAdmission(h.admission, 0, h.now).reason; };
   h.guards[0] = h.guards[1] = {.open = false, .till = h.now + 29s, .cause = "empty"};
   h.Admit(0);
   EXPECT_THAT(reason(), HasSubstr("skip the wait once with `new_installation`"));
@@ -385,7 +388,7 @@ TEST(AdmissionTest, AQuarantineThatAnEarlierInitHasShortenedIsAFirstOne) {
   AdmissionHarness h(1, 1);
   h.guards[0] = {.open = false, .till = h.now + 9s, .cause = "started"};
   h.Admit(0);
-  EXPECT_EQ(h.admission.Problem(0, h.now).cause, NodeCause::kFirstWait);
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).cause, NodeCause::kFirstWait);
 }
 
 TEST(AdmissionTest, OneServerIsAskedAgainWithItsStoredAddress) {
@@ -401,7 +404,7 @@ TEST(AdmissionTest, OneServerIsAskedAgainWithItsStoredAddress) {
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(1), stored);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kReconfigure).at(1), options.fingerprint);
   h.Answer(0, {"MISMATCH", MakeFingerprint(1, 1, 20s, "b:2"), ":20000"});
-  EXPECT_EQ(h.admission.Problem(0, h.now).cause, NodeCause::kOtherSettings);
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).cause, NodeCause::kOtherSettings);
 }
 
 // The guard may be from a client that knows no evictions, or whose script could not call INFO.
@@ -413,7 +416,7 @@ TEST(AdmissionTest, EvictionsInTheHandshakeAreNoFirstUse) {
   h.Connect(0, greeting);
   EXPECT_EQ(h.ArgumentsOf(0, h.Next(0)).at(6), "1");
   h.AnswerState(0);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason,
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
               StartsWith("it has evicted keys for lack of memory and may have lost locks, so it "
                          "must wait another 29 s"));
 }

@@ -59,7 +59,7 @@ TEST(TrustedFailoverTest, ThePauseAllowsExtensionsWhateverMaxTtlIs) {
   h.guards[0] = {.open = false, .till = h.now + 2s, .cause = "failover"};
   h.Admit(0);
   EXPECT_TRUE(h.admission.voters_for_extension(h.now).test(0));
-  const NodeProblem problem = h.admission.Problem(0, h.now);
+  const NodeProblem problem = ProblemOfAdmission(h.admission, 0, h.now);
   EXPECT_THAT(problem.reason,
               StartsWith("it has just taken over in a failover, so it must wait another 2 s"));
   EXPECT_EQ(problem.cause, NodeCause::kTrustedFailover);
@@ -71,7 +71,7 @@ TEST(TrustedFailoverTest, TrustEndsTheWarningAboutAMasterThatCannotBeWatched) {
   const auto warning = [&options] {
     AdmissionHarness h(options);
     h.Connect(0, PromotedServer("a"));
-    return h.admission.Warning(0);
+    return WarningText(h.admission, 0);
   };
   EXPECT_THAT(warning(), AllOf(HasSubstr("min-replicas-to-write 1"),
                                HasSubstr("HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over")));
@@ -102,7 +102,7 @@ TEST(TrustedFailoverTest, AReadOnlyClientWaitsOutAQuarantineThatItDoesNotStart) 
     ASSERT_LT(h.now, start + 1min);
     const Admission::Request request = h.Next(0);
     if (request == Admission::Request::kNone) {
-      EXPECT_THAT(h.admission.Problem(0, h.now).reason,
+      EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
                   HasSubstr("the wait has not begun for others"));
       h.now = h.admission.next_timer();
       continue;
@@ -134,7 +134,7 @@ TEST(TrustedFailoverTest, ASentinelGroupIsNotTrusted) {
   handshake.group.emplace();
   h.Connect(0, handshake);
   EXPECT_THAT(TrustArguments(h), ElementsAre());
-  EXPECT_THAT(h.admission.Warning(0), HasSubstr("has no effect on a Sentinel group"));
+  EXPECT_THAT(WarningText(h.admission, 0), HasSubstr("has no effect on a Sentinel group"));
 }
 
 TEST(TrustedFailoverTest, AClusterIsNotTrustedAndSaysSoOnce) {
@@ -150,8 +150,8 @@ TEST(TrustedFailoverTest, AClusterIsNotTrustedAndSaysSoOnce) {
     h.Connect(seat, handshake);
   }
   EXPECT_THAT(TrustArguments(h), ElementsAre());
-  EXPECT_THAT(h.admission.Warning(0), HasSubstr("has no effect on a cluster"));
-  EXPECT_EQ(h.admission.Warning(1), "");
+  EXPECT_THAT(WarningText(h.admission, 0), HasSubstr("has no effect on a cluster"));
+  EXPECT_EQ(WarningText(h.admission, 1), "");
 }
 
 TEST(TrustedFailoverTest, TheDefaultTtlSurvives) {
@@ -196,7 +196,7 @@ TEST(TrustedFailoverTest, AFullQuarantineNamesItsLikelyCause) {
   h.Connect(0, PromotedServer("a"));
   h.Next(0);
   h.AnswerState(0);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("one client without"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason, HasSubstr("one client without"));
 }
 
 }  // namespace

@@ -142,8 +142,8 @@ TEST(WitnessesTest, AreAskedBeforeAllOtherSeats) {
   for (const int node : {0, 1, 2}) h.Connect(node, SeatGreeting(node));
   EXPECT_EQ(h.Next(1), Admission::Request::kNone);
   EXPECT_EQ(h.admission.voting_state(1), VotingState::kUnknown);
-  EXPECT_EQ(h.admission.Problem(1, h.now).vote, Vote::kQuarantined);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("waits for two of"));
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 1, h.now).vote, Vote::kQuarantined);
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason, HasSubstr("waits for two of"));
   EXPECT_EQ(h.admission.next_timer(), kNever);
   EXPECT_FALSE(h.admission.is_check_complete(1));
   h.admission.SetWitnesses({.is_check_complete = true});
@@ -163,8 +163,8 @@ TEST(WitnessesTest, RefusalIsThatOfAllSeats) {
       {.is_check_complete = true, .refusal = "it is configured for 5 seats, not 3"});
   for (const int node : {0, 1, 2}) {
     EXPECT_EQ(h.admission.voting_state(node), VotingState::kRefused) << node;
-    EXPECT_EQ(h.admission.Problem(node, h.now).vote, Vote::kRefused);
-    EXPECT_EQ(h.admission.Problem(node, h.now).reason,
+    EXPECT_EQ(ProblemOfAdmission(h.admission, node, h.now).vote, Vote::kRefused);
+    EXPECT_EQ(ProblemOfAdmission(h.admission, node, h.now).reason,
               "by its witnesses, it is configured for 5 seats, not 3");
     EXPECT_EQ(h.Next(node), Admission::Request::kNone);
   }
@@ -201,7 +201,8 @@ TEST(WitnessesTest, SeatThatIsNoneNamesItsOwnGuard) {
   options.nodes = options.tags = {"{736}", "{5o1}", "{fjl}"};
   AdmissionHarness h(options);
   RefuseSeat(h, 0, kFiveSeats);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("delete {736}holdfast:guard"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
+              HasSubstr("delete {736}holdfast:guard"));
 }
 
 TEST(WitnessesTest, MustHaveTakenAConfigurationBeforeOtherSeats) {

@@ -200,7 +200,7 @@ AdmissionOptions FilteredList(int kept, std::vector<std::string> filtered_out) {
 std::string RiskOf(const AdmissionOptions& options) {
   AdmissionHarness h(options);
   h.Admit(0);
-  return h.admission.voters().test(0) ? "" : h.admission.ProblemOfRisks(0).reason;
+  return h.admission.voters().test(0) ? "" : ProblemOfRisks(h.admission, 0).reason;
 }
 
 TEST(FilteredListTest, IsRefusedUnlessItsQuorumIsAMajorityOfTheListedServers) {
@@ -221,7 +221,7 @@ TEST(FilteredListTest, IsBlamedIfTheServersStoreAnotherList) {
     h.Connect(0);
     h.Next(0);
     h.Answer(0, {"MISMATCH", stored});
-    return h.admission.Problem(0, h.now).reason;
+    return ProblemOfAdmission(h.admission, 0, h.now).reason;
   };
   const auto blames_filter = AllOf(HasSubstr("filter leaves out c:1"), HasSubstr("reconfigure"));
   EXPECT_THAT(refusal_for(MakeFingerprint(3, 2, 30s, "all")), blames_filter);
@@ -236,7 +236,7 @@ TEST(FilteredListTest, IsNotBlamedForAReplica) {
   HandshakeResult replica = AdmissionHarness::GreetingOf(0);
   replica.info.replica = true;
   h.Connect(0, replica);
-  EXPECT_EQ(h.admission.Problem(0, h.now).reason,
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).reason,
             "it is a replica, and only masters can hold locks");
 }
 

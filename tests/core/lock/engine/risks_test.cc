@@ -93,7 +93,7 @@ TEST(RisksOfAProxyTest, AConnectionThatIsMovedLaterCausesOnlyAWarning) {
     h.Answer(0, {"STATE", "4711", ":0", ":0", "0", ":0", "42", "0", "", run_id});
     EXPECT_TRUE(h.admission.voters().test(0));
   }
-  EXPECT_THAT(h.admission.Warning(0), HasSubstr("hidden-fail-over"));
+  EXPECT_THAT(WarningText(h.admission, 0), HasSubstr("hidden-fail-over"));
 }
 
 }  // namespace

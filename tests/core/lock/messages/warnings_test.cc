@@ -15,9 +15,10 @@ TEST(WarningsTest, OtherKeyPrefixesAreNamedUnlessTheClientHasChosenItsOwn) {
     h.Next(0);
     const std::string listed = PrefixEntry(own) + " =6 =zz " + PrefixEntry("app:");
     h.Answer(0, {"STATE", "4711", ":0", ":0", "0", ":0", "42", "0", "", "run0", listed});
-    EXPECT_THAT(h.admission.other_prefixes(0), ElementsAre("app:"));
-    EXPECT_EQ(h.admission.PrefixWarning(0).starts_with("other clients use the key prefix \"app:\""),
-              own == "lock:");
+    EXPECT_THAT(h.admission.node(0).answer.other_prefixes, ElementsAre("app:"));
+    EXPECT_EQ(
+        PrefixWarning(h.admission, 0).starts_with("other clients use the key prefix \"app:\""),
+        own == "lock:");
   }
 }
 
@@ -42,7 +43,7 @@ TEST(WarningsTest, UnnamedSentinelsAndIoThreadsAreWarnedOf) {
     greeting.group->named_sentinels = risky ? 2 : 3;
     h.Connect(0, greeting);
     for (const char* words : {"lists only 2 of its 3 Sentinels", "Set io-threads 1"}) {
-      EXPECT_EQ(h.admission.Warning(0).find(words) != std::string::npos, risky) << words;
+      EXPECT_EQ(WarningText(h.admission, 0).find(words) != std::string::npos, risky) << words;
     }
   }
 }
@@ -72,7 +73,7 @@ TEST(WarningsTest, AQuarantineNamesHowTheDataWasLost) {
     h.Connect(0);
     h.Next(0);
     h.AnswerState(0);
-    EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr(words));
+    EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason, HasSubstr(words));
   }
 }
 
@@ -82,7 +83,7 @@ TEST(WarningsTest, RequiringTheOnlyReplicaHasAPrice) {
     HandshakeResult handshake = AdmissionHarness::GreetingOf(0);
     handshake.info.replicas = replicas;
     h.Connect(0, handshake);
-    const std::string warning = h.admission.Warning(0);
+    const std::string warning = WarningText(h.admission, 0);
     EXPECT_THAT(warning, HasSubstr("Set min-replicas-to-write 1"));
     const char* const price = "all applications whenever that replica is down";
     EXPECT_EQ(warning.find(price) != std::string::npos, replicas == 1) << warning;
@@ -100,13 +101,13 @@ TEST(WarningsTest, AFailoverIsExpectedOnlyWithASignOfReplicas) {
 
   AdmissionHarness h(1, 1);
   h.Connect(0, alone);
-  EXPECT_EQ(h.admission.ExpectedOverlap(0), std::nullopt);
+  EXPECT_EQ(ExpectedOverlap(h.admission, 0), std::nullopt);
   for (const HandshakeResult& handshake : replicated) {
     h.Connect(0, handshake);
-    EXPECT_EQ(h.admission.ExpectedOverlap(0), 12s);
+    EXPECT_EQ(ExpectedOverlap(h.admission, 0), 12s);
   }
   h.admission.OnDisconnected(0);
-  EXPECT_EQ(h.admission.ExpectedOverlap(0), std::nullopt);
+  EXPECT_EQ(ExpectedOverlap(h.admission, 0), std::nullopt);
 }
 
 TEST(WarningsTest, TheCostOfAFailoverGrowsWithOverlapAndDrift) {
@@ -139,7 +140,7 @@ TEST(WarningsTest, AServerWithoutARunIdMustBeAcknowledgedAndTheOnlyOne) {
     if (is_in_group) greeting.group.emplace();
     h.Connect(0, greeting);
     const bool is_refused = h.admission.voting_state(0) == VotingState::kRefused;
-    return is_refused ? h.admission.Problem(0, TimePoint()).reason : "";
+    return is_refused ? ProblemOfAdmission(h.admission, 0, TimePoint()).reason : "";
   };
   EXPECT_THAT(refusal_of(1, false), HasSubstr("acknowledged_warnings = {\"hidden-fail-over\"}"));
   EXPECT_EQ(refusal_of(1, true), "");
@@ -155,8 +156,8 @@ TEST(WarningsTest, AServerWithoutARunIdIsPromisedNoQuarantineAfterAFailover) {
   greeting.info.run_id = "";
   greeting.info.replicas = 1;
   h.Connect(0, greeting);
-  EXPECT_FALSE(h.admission.NeedsFailoverDecision(0));
-  EXPECT_EQ(h.admission.ExpectedOverlap(0), std::nullopt);
+  EXPECT_FALSE(NeedsFailoverDecision(h.admission, 0));
+  EXPECT_EQ(ExpectedOverlap(h.admission, 0), std::nullopt);
 }
 
 }  // namespace

@@ -131,7 +131,6 @@ local GUARD_FIELDS = {
   'trusted',      -- Like `lost`, but without the failovers that the user trusts.
   'replaced',     -- "time:run_id": when the latest trusted failover was found, and which server it had replaced.
   'prefixes',     -- The key prefixes in use, each preceded by the Unix second at which it was recorded.
-  'proof',        -- With this, the `init` of version 1.5.0 counts a first quarantine from the server's start.
   'shadows',      -- Exists if the guard holds copies of keys against eviction (parts/shadow_format.lua).
 }
 
@@ -287,12 +286,6 @@ local checked_id = normalize_server_id(guard.checked)
 local id_to_store = run_id
 if admitted_id == run_id then
   id_to_store = guard.run_id  -- Keeps any ":offset" suffix, which clients that connected earlier still send.
-end
-
--- Version 1.5.0 may have stored a proof that this server is unused. That says nothing about the locks of another
--- server that has answered at this address.
-if other_server_at and guard.proof and guard.proof ~= '' and pass == NO_PASS then
-  write_guard('proof', '', 'unused', '')
 end
 
 -- Another server may have a copy of the data if a replica follows this one, or did so lately.

@@ -260,7 +260,7 @@ void GuardCalls::WriteAdmitArguments(int index, bool reconfigures, std::int64_t 
     arguments.elapsed_quarantine_end = node.history.quarantine_end_text;
   }
   if (reconfigures) arguments.replaced_max_ttl = reconfiguration_.replaced_max_ttl();
-  // If a seat's guard had an overlap, version 1.5.0 would start a new master's quarantine again.
+  // A seat has no overlap, because the length of its quarantine already allows for that (F11).
   if (!options_.IsSeat(index)) {
     arguments.master_overlap = handshake.overlap;
     arguments.was_overlap_just_read =

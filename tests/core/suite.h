@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_TESTS_CORE_SUITE_H_
 #define HOLDFAST_TESTS_CORE_SUITE_H_
 
+#include "core/admit_arguments.h"
 #include "core/lock/engine/engine_harness.h"
 #include "core/lock/engine/event_log.h"
 #include "core/lock/engine/share_harness.h"

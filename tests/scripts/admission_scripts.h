@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_TESTS_SCRIPTS_ADMISSION_SCRIPTS_H_
 #define HOLDFAST_TESTS_SCRIPTS_ADMISSION_SCRIPTS_H_
 
+#include "core/admit_arguments.h"
 #include "scripts/script_node.h"
 #include "server/suite.h"
 
@@ -53,9 +54,19 @@ class AdmissionScriptsTest : public ::testing::Test {
   std::string Ask(const AdmitCall& call) {
     return node_.Run(
         core::kAdmitScript, {kGuard},
-        {call.run_id, call.fingerprint, call.max_ttl, call.uptime, call.trust, call.fresh,
-         call.wiped, call.force, call.durable, call.seen,
-         std::to_string(node_.NowMs() + call.clock_ahead_ms), call.waited, call.others});
+        core::AdmitArguments({{"run_id", call.run_id},
+                              {"fingerprint", call.fingerprint},
+                              {"max_ttl_ms", call.max_ttl},
+                              {"uptime_s", call.uptime},
+                              {"trusts_disk", call.trust},
+                              {"is_declared_new", call.fresh},
+                              {"saw_data_loss", call.wiped},
+                              {"reconfigures", call.force},
+                              {"durability", call.durable},
+                              {"seen_counter", call.seen},
+                              {"client_now", std::to_string(node_.NowMs() + call.clock_ahead_ms)},
+                              {"waited_till", call.waited},
+                              {"other_leases_ms", call.others}}));
   }
   State Admit(const AdmitCall& call) { return Parse(Ask(call)); }
 

@@ -37,27 +37,22 @@ class AdmitMovedTest : public ::testing::Test {
   std::int64_t Admit(const std::string& run_id, const Client& client = {}) {
     const auto flag = [](bool set) { return set ? "1" : "0"; };
     const auto time = [](std::int64_t ms) { return ms == 0 ? "" : std::to_string(ms); };
-    Eval(kAdmitScript, {run_id,
-                        "f",
-                        "30000",
-                        std::to_string(client.uptime_s),
-                        "1",
-                        flag(client.first_use),
-                        "0",
-                        "0",
-                        "1",
-                        std::to_string(client.seen),
-                        time(now_),
-                        "",
-                        "0",
-                        "12000",
-                        "1",
-                        "",
-                        flag(client.reader),
-                        time(client.seen_till),
-                        time(client.elsewhere),
-                        flag(client.older),
-                        client.prefix});
+    Eval(kAdmitScript, AdmitArguments({{"run_id", run_id},
+                                       {"fingerprint", "f"},
+                                       {"max_ttl_ms", "30000"},
+                                       {"uptime_s", std::to_string(client.uptime_s)},
+                                       {"trusts_disk", "1"},
+                                       {"is_declared_new", flag(client.first_use)},
+                                       {"durability", "1"},
+                                       {"seen_counter", std::to_string(client.seen)},
+                                       {"client_now", time(now_)},
+                                       {"overlap_ms", "12000"},
+                                       {"is_overlap_exact", "1"},
+                                       {"is_read_only", flag(client.reader)},
+                                       {"seen_till", time(client.seen_till)},
+                                       {"other_server_at", time(client.elsewhere)},
+                                       {"ran_beside_other", flag(client.older)},
+                                       {"prefix", client.prefix}}));
     EXPECT_EQ(reply_.root().at(0).text(), "STATE") << reply_.root().text();
     return reply_.root().at(2).integer();
   }

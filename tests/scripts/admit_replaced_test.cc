@@ -22,22 +22,19 @@ class AdmitReplacedTest : public ::testing::Test {
     const std::string clock = std::to_string(now_ms_);
     const std::string overlap = std::to_string(client.overlap);
     const std::vector<std::string_view> keys = {"holdfast:guard"};
-    const std::vector<std::string_view> arguments = {run_id,
-                                                     client.lowers_max_ttl ? "g" : "f",
-                                                     client.lowers_max_ttl ? "10000" : "30000",
-                                                     "0",
-                                                     flag(client.trust),
-                                                     flag(client.first_use),
-                                                     "0",
-                                                     flag(client.lowers_max_ttl),
-                                                     "1",
-                                                     "0",
-                                                     clock,
-                                                     "",
-                                                     "0",
-                                                     overlap,
-                                                     flag(client.exact),
-                                                     client.threads};
+    const std::vector<std::string> words =
+        AdmitArguments({{"run_id", run_id},
+                        {"fingerprint", client.lowers_max_ttl ? "g" : "f"},
+                        {"max_ttl_ms", client.lowers_max_ttl ? "10000" : "30000"},
+                        {"trusts_disk", flag(client.trust)},
+                        {"is_declared_new", flag(client.first_use)},
+                        {"reconfigures", flag(client.lowers_max_ttl)},
+                        {"durability", "1"},
+                        {"client_now", clock},
+                        {"overlap_ms", overlap},
+                        {"is_overlap_exact", flag(client.exact)},
+                        {"io_threads", client.threads}});
+    const std::vector<std::string_view> arguments(words.begin(), words.end());
     Reply reply;
     node_.Eval(kAdmitScript, keys, arguments, now_ms_ * 1000, reply);
     EXPECT_EQ(reply.root().at(0).text(), "STATE") << reply.root().text();

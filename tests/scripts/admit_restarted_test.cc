@@ -12,9 +12,12 @@ class AdmitRestartedTest : public ::testing::Test {
     const std::string ttl = std::to_string(max_ttl.count());
     const std::vector<std::string_view> keys = {"holdfast:guard"};
     const std::string clock = std::to_string(now_ms_);
-    const std::vector<std::string_view> arguments = {
-        node_.redis().run_id(), fingerprint, ttl, "0",   "0", "0", "0",
-        force ? "1" : "0",      "0",         "0", clock, "",  "0"};
+    const std::vector<std::string> words = AdmitArguments({{"run_id", node_.redis().run_id()},
+                                                           {"fingerprint", fingerprint},
+                                                           {"max_ttl_ms", ttl},
+                                                           {"reconfigures", force ? "1" : "0"},
+                                                           {"client_now", clock}});
+    const std::vector<std::string_view> arguments(words.begin(), words.end());
     Reply reply;
     node_.Eval(kAdmitScript, keys, arguments, now_ms_ * 1000, reply);
     EXPECT_EQ(reply.root().at(0).text(), "STATE");

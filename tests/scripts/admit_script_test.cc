@@ -371,5 +371,16 @@ TEST_F(AdmitScriptTest, ForcedAndRestartedItStaysShut) {
   EXPECT_THAT(Admit({.run_id = "r2", .fingerprint = "f2", .trust = "1"}), IsShutForAMinute());
 }
 
+TEST_F(AdmitScriptTest, EachMisspelledNameFailsBeforeAnyWrite) {
+  const std::vector<std::string> all = core::AdmitArguments({});
+  for (std::size_t i = 0; i < all.size(); i += 2) {
+    std::vector<std::string> arguments = all;
+    arguments[i] += "x";
+    EXPECT_THAT(node_.Run(core::kAdmitScript, {kGuard}, arguments),
+                ::testing::HasSubstr("missing argument: " + all[i]));
+  }
+  EXPECT_EQ(node_.Command({"EXISTS", kGuard}), "0");
+}
+
 }  // namespace
 }  // namespace holdfast::testing::admission_scripts

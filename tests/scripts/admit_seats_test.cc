@@ -10,19 +10,12 @@ class AdmitSeatsTest : public ::testing::Test {
  protected:
   std::string Admit(const std::string& fingerprint, bool force) {
     const std::vector<std::string_view> keys = {"{fjl}holdfast:guard"};
-    const std::vector<std::string_view> arguments = {node_.redis().run_id(),
-                                                     fingerprint,
-                                                     "45000",
-                                                     "0",
-                                                     "0",
-                                                     "0",
-                                                     "0",
-                                                     force ? "1" : "0",
-                                                     "0",
-                                                     "0",
-                                                     "1700000000000",
-                                                     "",
-                                                     "0"};
+    const std::vector<std::string> words = AdmitArguments({{"run_id", node_.redis().run_id()},
+                                                           {"fingerprint", fingerprint},
+                                                           {"max_ttl_ms", "45000"},
+                                                           {"reconfigures", force ? "1" : "0"},
+                                                           {"client_now", "1700000000000"}});
+    const std::vector<std::string_view> arguments(words.begin(), words.end());
     Reply reply;
     node_.Eval(kAdmitScript, keys, arguments, kNowUs, reply);
     return std::string(reply.root().at(0).text());

@@ -41,25 +41,21 @@ class AdmitTrustedTest : public ::testing::Test {
   Reply AskToAdmit(const Client& client) {
     const auto flag = [](bool set) { return set ? "1" : "0"; };
     const bool saw_other = !client.other_server.empty();
-    // The numbers are those of admit.lua.
-    std::vector<std::string> arguments(27, "0");
-    arguments[1] = client.server;
-    arguments[2] = "fingerprint";
-    arguments[3] = std::to_string(client.max_ttl);
-    arguments[6] = flag(client.first_use);
-    arguments[11] = std::to_string(now_ms_);
-    arguments[14] = "12000";
-    arguments[16] = "";
-    arguments[17] = flag(client.is_read_only);
-    arguments[18] = client.seen_till;
-    arguments[19] = saw_other ? std::to_string(now_ms_ - 1'000) : "";
-    arguments[20] = flag(saw_other);
-    arguments[21] = "";
-    arguments[23] = client.trusts ? std::to_string(kPause) : "";
-    arguments[24] = client.replica_uptime_s;
-    arguments[25] = client.other_server;
-    arguments[26] = flag(client.may_be_outdated);
-    arguments.erase(arguments.begin());
+    const std::vector<std::string> arguments =
+        AdmitArguments({{"run_id", client.server},
+                        {"fingerprint", "fingerprint"},
+                        {"max_ttl_ms", std::to_string(client.max_ttl)},
+                        {"is_declared_new", flag(client.first_use)},
+                        {"client_now", std::to_string(now_ms_)},
+                        {"overlap_ms", "12000"},
+                        {"is_read_only", flag(client.is_read_only)},
+                        {"seen_till", client.seen_till},
+                        {"other_server_at", saw_other ? std::to_string(now_ms_ - 1'000) : ""},
+                        {"ran_beside_other", flag(saw_other)},
+                        {"failover_pause_ms", client.trusts ? std::to_string(kPause) : ""},
+                        {"replica_uptime_s", client.replica_uptime_s},
+                        {"other_server_id", client.other_server},
+                        {"may_be_outdated", flag(client.may_be_outdated)}});
     return Eval(kAdmitScript, arguments);
   }
 

@@ -33,28 +33,18 @@ class LostRunsTest : public ::testing::Test {
   void Admit(const Client& client = {}) {
     const auto flag = [](bool value) { return value ? "1" : "0"; };
     const std::string id = node_.redis().run_id(), ttl = std::to_string(client.max_ttl);
-    const Reply state = Eval(kAdmitScript, {id,
-                                            ttl,
-                                            ttl,
-                                            std::to_string(client.uptime_s),
-                                            flag(client.durable),
-                                            flag(client.first_use),
-                                            "0",
-                                            flag(client.force),
-                                            flag(client.durable),
-                                            "0",
-                                            std::to_string(now_ + client.ahead),
-                                            "",
-                                            "0",
-                                            client.overlap,
-                                            "0",
-                                            "",
-                                            "0",
-                                            "",
-                                            "",
-                                            "0",
-                                            "",
-                                            flag(client.may_evict)});
+    const Reply state =
+        Eval(kAdmitScript, AdmitArguments({{"run_id", id},
+                                           {"fingerprint", ttl},
+                                           {"max_ttl_ms", ttl},
+                                           {"uptime_s", std::to_string(client.uptime_s)},
+                                           {"trusts_disk", flag(client.durable)},
+                                           {"is_declared_new", flag(client.first_use)},
+                                           {"reconfigures", flag(client.force)},
+                                           {"durability", flag(client.durable)},
+                                           {"client_now", std::to_string(now_ + client.ahead)},
+                                           {"overlap_ms", client.overlap},
+                                           {"may_evict", flag(client.may_evict)}}));
     ASSERT_EQ(state.root().at(0).text(), "STATE");
     now_ += state.root().at(2).integer();
     Eval(kOpenScript, {id, ttl, std::string(state.root().at(7).text()), "0", "0"});

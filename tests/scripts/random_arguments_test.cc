@@ -99,10 +99,7 @@ const std::vector<Shape> kScripts = {
     {&kJobScript,
      {kGuard, kLocks, kMarks, {"job:a"}},
      {{""}, kRecords, {"", "5:::1::closed:"}, kRecords, kRetention, {""}}},
-    {&kAdmitScript,
-     {kGuard},
-     {kRunIds, kFingerprints, kTtls, kUptimes, kFlag, kFlag, kFlag, kFlag, kFlag, kNumbers, kTimes,
-      kTimes, kTtls, kTtls, kFlag, kFlag, kFlag}},
+    {&kAdmitScript, {kGuard}, {}},  // See RandomAdmitArguments().
     {&kOpenScript, {kGuard}, {kRunIds, kFingerprints, kTimes, kNumbers, kTtls}},
     {&kFencedSetScript, {{"data"}, {"fence:a"}}, {kLockValues, kNumbers}},
     {&kFencedSetScript, {{"data"}, {"fence:a"}}, {kLockValues, kNumbers, kTtls}}};
@@ -195,6 +192,29 @@ class ScriptsTest : public ::testing::Test {
     if (!words.empty() && random_.OneIn(40)) words.pop_back();
   }
 
+  Texts RandomAdmitArguments() {
+    const auto pick = [this](const Texts& pool) {
+      return random_.Of(random_.OneIn(40) ? kOddWords : pool);
+    };
+    return AdmitArguments({{"run_id", pick(kRunIds)},
+                           {"fingerprint", pick(kFingerprints)},
+                           {"max_ttl_ms", pick(kTtls)},
+                           {"uptime_s", pick(kUptimes)},
+                           {"trusts_disk", pick(kFlag)},
+                           {"is_declared_new", pick(kFlag)},
+                           {"saw_data_loss", pick(kFlag)},
+                           {"reconfigures", pick(kFlag)},
+                           {"durability", pick(kFlag)},
+                           {"seen_counter", pick(kNumbers)},
+                           {"client_now", pick(kTimes)},
+                           {"waited_till", pick(kTimes)},
+                           {"other_leases_ms", pick(kTtls)},
+                           {"overlap_ms", pick(kTtls)},
+                           {"is_overlap_exact", pick(kFlag)},
+                           {"io_threads", pick(kFlag)},
+                           {"is_read_only", pick(kFlag)}});
+  }
+
   void SetUpGuard() {
     twins_.Command({"DEL", "guard"});
     twins_.Command({"HSET",        "guard",
@@ -214,8 +234,11 @@ class ScriptsTest : public ::testing::Test {
     const Texts keys = OneOfEach(shape.keys);
     Texts arguments = OneOfEach(shape.arguments);
     Spoil(arguments);
-    // The admit script compares the times of two calls, which might otherwise share a millisecond.
-    if (shape.script == &kAdmitScript) twins_.Advance();
+    if (shape.script == &kAdmitScript) {
+      arguments = RandomAdmitArguments();
+      // The script compares the times of two calls, which might otherwise share a millisecond.
+      twins_.Advance();
+    }
     if (random_.OneIn(3)) return twins_.Eval(*shape.script, keys, arguments);
     twins_.EvalSha(*shape.script, keys, arguments);
   }

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_SUITE_H_
 #define HOLDFAST_TESTS_SIM_SUITE_H_
 
+#include "core/admit_arguments.h"
 #include "core/replies.h"
 #include "core/seed.h"
 #include "lock/core/admission/fingerprint.h"

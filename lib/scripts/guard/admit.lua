@@ -6,36 +6,7 @@
 -- Rules are cited from docs/internals: F2 from failover.md, J3 from jobs.md, E1 from eviction.md.
 --
 -- KEYS  the guard, a hash whose fields are listed below
--- ARGV  Flags are '1' for yes. Points in time are Unix ms. The arguments from overlap_ms on may be left out.
---    1  run_id               the server's, with the suffix ":offset" if it was promoted from a replica
---    2  fingerprint          describes the client's configuration
---    3  max_ttl_ms           the longest lease of that configuration, and so the usual length of a quarantine
---    4  uptime_s             the server's
---    5  trusts_disk          flag: the client trusts a server that persists each write to keep its locks over a restart
---    6  is_declared_new      flag: the user says that this is the node's first use, so that it never had a lock
---    7  saw_data_loss        flag: the client saw that the server lost its data while it ran
---    8  reconfigures         flag: install this fingerprint in place of another
---    9  durability           '1' if the server persists each write, '0' if not, '' to go by the guard
---   10  seen_counter         the largest fencing counter that the client has seen on this node
---   11  client_now           the client's time
---   12  waited_till          the end of a quarantine that the client has waited out by its own timer, or ''
---   13  other_leases_ms      with `reconfigures`: the longest lease that the other nodes' configurations allow. Else 0.
---   14  overlap_ms           how long this server may go on accepting writes after a failover has replaced it. It is 0
---                            for a seat, a cluster hash slot that votes like a server: max_ttl_ms includes that time.
---   15  is_overlap_exact     flag: overlap_ms was just read from the server's configuration
---   16  io_threads           for Redis 8 or later, '1' with I/O threads and '0' without. Else ''.
---   17  is_read_only         flag: the client takes no locks, so write nothing to a node that is not set up, unless it
---                            is declared new, and begin no quarantine that other settings could shorten
---   18  seen_till            when the node's latest quarantine ended, as of the last answer that showed the node open
---                            to this client, or ''
---   19  other_server_at      when another server last answered at this address, by this node's clock, or ''
---   20  ran_beside_other     flag: this server's uptime shows that it was already running at other_server_at
---   21  prefix               the client's key prefix, as '=' and hexadecimal digits, or '' not to record it
---   22  may_evict            flag: the server's maxmemory-policy is not known to be noeviction
---   23  failover_pause_ms    if the client trusts failovers: how long a promoted server grants no locks (F9). Else ''.
---   24  replica_uptime_s     the server's uptime if it has been a replica since its start, or ''
---   25  other_server_id      the run_id of the server that answered at other_server_at
---   26  may_be_outdated      flag: the server may have changed since the client read run_id, and INFO would show that
+-- ARGV  names and values in turn, in any order. All are required, and are explained below, where they are read.
 --
 -- Returns one of these answers:
 --   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause, server, prefixes, shadows, unstored}
@@ -78,34 +49,57 @@ local NEVER_HAD_LOCK = 'unused'
 local NO_PASS = ''
 
 local guard_key = KEYS[1]
-local run_id = ARGV[1]
-local fingerprint = ARGV[2]
-local max_ttl_ms = tonumber(ARGV[3])
-local uptime_s = tonumber(ARGV[4])
-local trusts_disk = ARGV[5] == '1'
-local is_declared_new = ARGV[6] == '1'
-local saw_data_loss = ARGV[7] == '1'
-local reconfigures = ARGV[8] == '1'
-local durability = ARGV[9]
-local seen_counter = tonumber(ARGV[10])
-local client_now = tonumber(ARGV[11])
-local waited_till = ARGV[12]
-local other_leases_ms = tonumber(ARGV[13])
-local overlap_ms = tonumber(ARGV[14]) or 0
-local is_overlap_exact = ARGV[15] == '1'
-local io_threads = ARGV[16] or ''
-local is_read_only = ARGV[17] == '1'
-local seen_till = tonumber(ARGV[18]) or 0
--- When another server last answered at this node's address, in Unix ms. nil if the client has seen no such server.
-local other_server_at = tonumber(ARGV[19])
-local ran_beside_other = ARGV[20] == '1'
-local prefix = ARGV[21] or ''
-local may_evict = ARGV[22] == '1'
-local failover_pause_ms = tonumber(ARGV[23])
+
+local arguments = {}
+for i = 1, #ARGV, 2 do
+  arguments[ARGV[i]] = ARGV[i + 1]
+end
+
+-- A missing name is an error, so that a misspelled one cannot read as "no".
+local function argument(name)
+  assert(arguments[name], 'missing argument: ' .. name)
+  return arguments[name]
+end
+
+-- Points in time are Unix ms. A value that does not apply is '', which tonumber() turns into nil.
+local run_id = argument('run_id')  -- The server's, with the suffix ":offset" if it was promoted from a replica.
+local fingerprint = argument('fingerprint')  -- Describes the client's configuration.
+local max_ttl_ms = tonumber(argument('max_ttl_ms'))  -- Its longest lease, and so the usual length of a quarantine.
+local uptime_s = tonumber(argument('uptime_s'))  -- The server's, or 0 if its data may be younger.
+-- The client trusts a server that persists each write to keep its locks over a restart.
+local trusts_disk = argument('trusts_disk') == '1'
+local is_declared_new = argument('is_declared_new') == '1'  -- The user says that this node has never had a lock.
+local saw_data_loss = argument('saw_data_loss') == '1'  -- The client saw that the server lost its data while it ran.
+local reconfigures = argument('reconfigures') == '1'  -- Install this fingerprint in place of another.
+local durability = argument('durability')  -- '1' if the server persists each write, '0' if not, '' to go by the guard.
+local seen_counter = tonumber(argument('seen_counter'))  -- The largest fencing counter that the client has seen here.
+local client_now = tonumber(argument('client_now'))
+local waited_till = argument('waited_till')  -- The end of a quarantine that the client has waited out by its own timer.
+-- With `reconfigures`: the longest lease that the other nodes' configurations allow. Else 0.
+local other_leases_ms = tonumber(argument('other_leases_ms'))
+-- How long this server may go on accepting writes after a failover has replaced it. It is 0 for a seat, a cluster hash
+-- slot that votes like a server, because max_ttl_ms then includes that time.
+local overlap_ms = tonumber(argument('overlap_ms')) or 0
+local is_overlap_exact = argument('is_overlap_exact') == '1'  -- It was just read from the server's configuration.
+local io_threads = argument('io_threads')  -- Only for Redis 8 or later: '1' with I/O threads, and '0' without.
+-- The client takes no locks. So write nothing to a node that is not set up, unless it is declared new, and begin no
+-- quarantine that other settings could shorten.
+local is_read_only = argument('is_read_only') == '1'
+-- When the node's latest quarantine ended, as of the last answer that showed the node open to this client.
+local seen_till = tonumber(argument('seen_till')) or 0
+-- When another server last answered at this address, by this node's clock. nil if the client has seen no such server.
+local other_server_at = tonumber(argument('other_server_at'))
+local other_server_id = argument('other_server_id')  -- That server's run_id, if the client trusts failovers.
+local ran_beside_other = argument('ran_beside_other') == '1'  -- This server's uptime shows that it was running then.
+local prefix = argument('prefix')  -- The client's key prefix, as '=' and hexadecimal digits, or '' not to record it.
+local may_evict = argument('may_evict') == '1'  -- The server's maxmemory-policy is not known to be noeviction.
+-- If the client trusts failovers: how long a promoted server grants no locks (F9).
+local failover_pause_ms = tonumber(argument('failover_pause_ms'))
 local trusts_failover = failover_pause_ms ~= nil
-local replica_uptime_s = tonumber(ARGV[24])
-local other_server_id = ARGV[25] or ''
-local may_be_outdated = ARGV[26] == '1'
+-- The server's uptime, if it has been a replica since its start.
+local replica_uptime_s = tonumber(argument('replica_uptime_s'))
+-- The server may have changed since the client read run_id, and INFO would show that.
+local may_be_outdated = argument('may_be_outdated') == '1'
 
 local GUARD_FIELDS = {
   'run_id',       -- The server that this script last checked. An operator writes 'quarantine' here to order one.

@@ -72,10 +72,6 @@ inline Texts ArgumentNames(const Script& script) {
   const std::map<std::string_view, std::string> names = {
       {"acquire", "nonce ttl deadline pass fence new_counter owner"},
       {"acquire_all", "nonce ttl deadline pass fence retention owner"},
-      {"admit",
-       "run_id fingerprint max_ttl uptime trusts_disk is_declared_new saw_data_loss reconfigures "
-       "durability seen_counter client_now waited_till other_leases overlap is_overlap_exact "
-       "io_threads is_read_only seen_till other_server_at ran_beside_other prefix may_evict"},
       {"extend", "nonce ttl deadline config"},
       {"finalise", "nonce retention granted_fence fence granted_fence fence"},
       {"leave", "nonce retention pass next_fence entry mode fence"},
@@ -98,10 +94,12 @@ inline std::string Describe(const Request& request) {
   for (const std::string& key : request.keys) {
     if (!key.starts_with("holdfast:")) text += " " + key;
   }
-  const Texts names = ArgumentNames(*request.script);
-  for (std::size_t i = 0; i < request.arguments.size(); ++i) {
-    const std::string& value = request.arguments[i];
-    if (!value.empty() && value != "0") absl::StrAppend(&text, " ", names.at(i), "=", value);
+  const bool are_named = request.script == &kAdmitScript;  // Each value follows its name.
+  const Texts& arguments = request.arguments;
+  for (std::size_t i = 0; i < arguments.size(); i += are_named ? 2 : 1) {
+    const std::string name = are_named ? arguments[i] : ArgumentNames(*request.script).at(i);
+    const std::string& value = arguments.at(are_named ? i + 1 : i);
+    if (!value.empty() && value != "0") absl::StrAppend(&text, " ", name, "=", value);
   }
   return text;
 }

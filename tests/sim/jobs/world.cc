@@ -1,6 +1,7 @@
 #include "sim/jobs/world.h"
 
 #include "absl/strings/str_join.h"
+#include "core/admit_arguments.h"
 #include "lock/core/admission/guard_state.h"
 #include "lock/core/key_set.h"
 #include "redis/core/reply.h"
@@ -259,26 +260,15 @@ void World::Admit(Process& process, int node) {
   // As in Redis, this is a difference of whole seconds, so it may be rounded up.
   const auto uptime =
       floor<std::chrono::seconds>(now_) - floor<std::chrono::seconds>(server.started);
-  std::vector<std::string> arguments = {run_id,
-                                        "fingerprint",
-                                        Digits(max_ttl),
-                                        absl::StrCat(uptime.count()),
-                                        "0",
-                                        "0",
-                                        "0",
-                                        "0",
-                                        "0",
-                                        "0",
-                                        Digits(now_ + process.skew),
-                                        "",
-                                        "0"};
   const Policy policy = server.evictor.policy;
   const bool may_evict = policy != Policy::kNoEviction;
-  if (may_evict) {
-    constexpr std::size_t kArgumentsBeforeMayEvict = 21;
-    arguments.resize(kArgumentsBeforeMayEvict);
-    arguments.emplace_back("1");
-  }
+  const std::vector<std::string> arguments =
+      AdmitArguments({{"run_id", run_id},
+                      {"fingerprint", "fingerprint"},
+                      {"max_ttl_ms", Digits(max_ttl)},
+                      {"uptime_s", absl::StrCat(uptime.count())},
+                      {"client_now", Digits(now_ + process.skew)},
+                      {"may_evict", may_evict ? "1" : "0"}});
   holdfast::Reply state = Eval(node, kAdmitScript, keys, arguments);
   const bool has_shadows = state[GuardReply::kHasShadows].text() == "1";
   if (!state.is_nil() && state[1].text().empty() && state[2].integer() == 0) {

@@ -237,10 +237,15 @@ void ModelNode::Install(std::string_view fingerprint, milliseconds max_ttl) {
       .script = &kAdmitScript,
       .with_text = true,
       .keys = {GuardKeyOf(tag_)},
-      .arguments = {Identity(), std::string(fingerprint), std::to_string(max_ttl.count()),
-                    std::to_string(UptimeS()), "0", "1", "0", "0", durable_ ? "1" : "0", "0",
-                    std::to_string(UnixUs() / 1000), "", "0",
-                    std::to_string(stage_.shape.overlap().count()), "1", ""}};
+      .arguments = AdmitArguments({{"run_id", Identity()},
+                                   {"fingerprint", fingerprint},
+                                   {"max_ttl_ms", std::to_string(max_ttl.count())},
+                                   {"uptime_s", std::to_string(UptimeS())},
+                                   {"is_declared_new", "1"},
+                                   {"durability", durable_ ? "1" : "0"},
+                                   {"client_now", std::to_string(UnixUs() / 1000)},
+                                   {"overlap_ms", std::to_string(stage_.shape.overlap().count())},
+                                   {"is_overlap_exact", "1"}})};
   Greet(world_.now(), life_);
   Execute(admit, true, life_);
   const auto set_largest_counter = [&](std::int64_t counter) {

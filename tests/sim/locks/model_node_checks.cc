@@ -170,7 +170,9 @@ void ModelNode::Check(const Request& request, ReplyView reply, bool connected, L
       Fail("released, and still there", request);
     }
   }
-  if (request.script == &kAdmitScript && request.arguments.at(7) == "1") OnReconfigured(reply);
+  if (request.script == &kAdmitScript && ByName(request.arguments).at("reconfigures") == "1") {
+    OnReconfigured(reply);
+  }
   if (reply.text() == "EXTENDED") {
     if (IsRefusing() && refusal_->refuses_all_writes()) Fail("confirmed without a write", request);
     CheckInTime(request);

@@ -9,13 +9,6 @@ namespace {
 // Returns the least time that a node, whose clock may be fast, takes for `time`.
 nanoseconds AtLeast(nanoseconds time) { return time * 98 / 100; }
 
-// Returns the argument `other_server_id` of a request to admit.lua.
-std::string_view OtherServerOf(const Request& admit) {
-  constexpr std::size_t kOtherServerId = 24;
-  if (admit.arguments.size() <= kOtherServerId) return "";
-  return admit.arguments[kOtherServerId];
-}
-
 }  // namespace
 
 void ModelNode::PromoteReplica() {
@@ -69,7 +62,7 @@ void ModelNode::CheckTrust(const Request& request, ReplyView reply) {
     Fail("took a restart for a failover", request);
   }
   if (request.script == &kAdmitScript &&
-      absl::c_linear_search(unadmitted_masters_, OtherServerOf(request))) {
+      absl::c_linear_search(unadmitted_masters_, ByName(request.arguments).at("other_server_id"))) {
     is_quarantine_due_ = true;
   }
   if (stage_.shape.loss_amid_trust != LossAmidTrust::kNone || is_quarantine_due_) return;

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "base/time.h"
+#include "core/admit_arguments.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/reply.h"
 #include "scripts/scripts.h"

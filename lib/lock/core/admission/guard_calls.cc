@@ -49,95 +49,25 @@ bool IsUnstored(ReplyView state_answer) {
   return state_answer.at(GuardReply::kIsUnstored).text() == "1";
 }
 
-// The arguments of admit.lua that follow the server's identity and the fingerprint, in their order.
-struct AdmitArguments {
-  milliseconds quarantine{0};        // How long a quarantine must last.
-  std::int64_t uptime_s = 0;         // The server's uptime, or 0 if its data may be younger.
-  bool trusts_persistence = false;   // A restart alone needs no quarantine.
-  bool is_new_installation = false;  // The user declares that the servers have never had a lock.
-  // The node is known to have had data, so missing metadata means a loss, not a new server.
-  bool has_had_data = false;
-  bool reconfigures = false;  // Our configuration replaces the stored one.
-  // The server persists each write. With nullopt, the stored value stays.
-  std::optional<bool> is_durable;
-  std::int64_t largest_counter_seen = 0;  // The largest fencing counter seen on this node.
-  std::int64_t client_unix_ms = 0;
-  // The stored end time of the node's quarantine, if that time is over by the client's own clock.
-  // Otherwise empty.
-  std::string_view elapsed_quarantine_end;
-  // When reconfiguring: the old configuration's max_ttl, because locks that long may still be held.
-  milliseconds replaced_max_ttl{0};
-  // How long the server still accepts writes after losing its replicas. For that long, it may
-  // overlap with a new master.
-  milliseconds master_overlap{0};
-  // The time for which the server accepts writes without its replicas was just read from its
-  // configuration, so it may replace a longer stored value.
-  bool was_overlap_just_read = false;
-  std::optional<bool> has_io_threads;  // Set only for Redis 8 or later.
-  // This client only reads, so the script must neither create a guard nor start a quarantine.
-  bool is_read_only = false;
-  // If the last check found the node open, that is, granting locks: the end of its latest
-  // quarantine, as stored then. Otherwise empty.
-  std::string_view open_node_quarantine_end;
-  // When another server last served at this address, by the present server's clock.
-  std::optional<std::int64_t> previous_server_unix_ms;
-  // The present server was already running while that other one served, so this is no restart.
-  bool ran_beside_previous_server = false;
-  std::string key_prefix_entry;  // Our entry for the node's list of key prefixes, or empty.
-  bool may_evict_keys = false;
+// Writes each argument of admit.lua behind its name. The script needs all names in every call.
+class NamedArguments {
+ public:
+  explicit NamedArguments(ScriptCall& call) : call_(call) {}
 
-  // The remaining arguments are sent only by a client that trusts failovers (F9).
-  bool trusts_failover = false;
-  // The server's uptime, if it has just been found to have been a replica since its start.
-  std::optional<std::int64_t> replica_uptime_s;
-  std::string_view previous_server_identity;
-  // The server may have failed over since the handshake, and admit.lua can tell that from INFO.
-  bool may_identity_be_outdated = false;
-};
-
-// Returns a boolean in the form in which admit.lua takes it.
-std::string_view FlagArgument(bool flag) { return flag ? "1" : "0"; }
-
-std::string_view OptionalFlagArgument(std::optional<bool> flag) {
-  if (!flag.has_value()) return "";
-  return FlagArgument(*flag);
-}
-
-void AppendOptionalNumber(std::optional<std::int64_t> number, ScriptCall& call) {
-  if (number.has_value()) {
-    call.Argument(*number);
-  } else {
-    call.Argument("");
+  // `value` is a text or a number. A boolean becomes 1 or 0.
+  void Add(std::string_view name, const auto& value) {
+    call_.Argument(name);
+    call_.Argument(value);
   }
-}
+  // Sends an empty text in place of a value that does not apply.
+  void AddIf(bool applies, std::string_view name, const auto& value) {
+    if (applies) return Add(name, value);
+    Add(name, "");
+  }
 
-void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
-  call.Argument(arguments.quarantine.count());
-  call.Argument(arguments.uptime_s);
-  call.Argument(FlagArgument(arguments.trusts_persistence));
-  call.Argument(FlagArgument(arguments.is_new_installation));
-  call.Argument(FlagArgument(arguments.has_had_data));
-  call.Argument(FlagArgument(arguments.reconfigures));
-  call.Argument(OptionalFlagArgument(arguments.is_durable));
-  call.Argument(arguments.largest_counter_seen);
-  call.Argument(arguments.client_unix_ms);
-  call.Argument(arguments.elapsed_quarantine_end);
-  call.Argument(arguments.replaced_max_ttl.count());
-  call.Argument(arguments.master_overlap.count());
-  call.Argument(FlagArgument(arguments.was_overlap_just_read));
-  call.Argument(OptionalFlagArgument(arguments.has_io_threads));
-  call.Argument(FlagArgument(arguments.is_read_only));
-  call.Argument(arguments.open_node_quarantine_end);
-  AppendOptionalNumber(arguments.previous_server_unix_ms, call);
-  call.Argument(FlagArgument(arguments.ran_beside_previous_server));
-  call.Argument(arguments.key_prefix_entry);
-  call.Argument(FlagArgument(arguments.may_evict_keys));
-  if (!arguments.trusts_failover) return;
-  call.Argument(kTrustedFailoverPause.count());
-  AppendOptionalNumber(arguments.replica_uptime_s, call);
-  call.Argument(arguments.previous_server_identity);
-  call.Argument(FlagArgument(arguments.may_identity_be_outdated));
-}
+ private:
+  ScriptCall& call_;
+};
 
 // Returns how long before this connection another server last served at the node's address.
 milliseconds TimeSincePreviousServer(const GuardState& node) {
@@ -153,13 +83,10 @@ void ForgetEvidenceOfLoss(GuardState& node) {
   node.history.previous_server_served_at = kLongAgo;
 }
 
-// Sets the arguments from which admit.lua decides whether the node's address has moved.
-void SetPreviousServerArguments(const GuardState& node, AdmitArguments& arguments) {
-  if (node.history.previous_server_served_at == kLongAgo) return;
-  arguments.previous_server_unix_ms =
-      node.handshake().unix_ms - TimeSincePreviousServer(node).count();
-  arguments.ran_beside_previous_server = RanBesidePreviousServer(node);
-  arguments.previous_server_identity = node.history.previous_server_identity;
+// Returns when another server last served at the node's address, by the present server's clock.
+std::string PreviousServerTime(const GuardState& node) {
+  if (node.history.previous_server_served_at == kLongAgo) return "";
+  return std::to_string(node.handshake().unix_ms - TimeSincePreviousServer(node).count());
 }
 
 }  // namespace
@@ -229,58 +156,62 @@ void GuardCalls::WriteOpenArguments(int index, std::int64_t unix_ms, TimePoint n
   call.Argument(may_lack_counters_for.count());
 }
 
+// admit.lua explains each argument.
 void GuardCalls::WriteAdmitArguments(int index, bool reconfigures, std::int64_t unix_ms,
                                      TimePoint now, ScriptCall& call) const {
   const GuardState& node = nodes_[index];
+  const GuardHistory& history = node.history;
   const HandshakeResult& handshake = node.handshake();
   const ServerInfo& info = handshake.info;
+  const bool is_seat = options_.IsSeat(index);
+  const bool is_first_check = !node.connection.was_guard_read;
   // A server's uptime and persistence prove nothing about data that came from another server. That
   // is possible in a cluster, on a promoted replica, and in any check but the first on a
   // connection, because the data may have been replaced since the handshake.
-  const bool may_have_foreign_data =
-      options_.IsSeat(index) || node.connection.was_guard_read || !info.promotion_offset.empty();
+  const bool may_have_foreign_data = is_seat || !is_first_check || !info.promotion_offset.empty();
   const std::int64_t least_uptime_s = node.least_uptime().count();
 
-  AdmitArguments arguments;
-  arguments.quarantine = QuarantineLength(index);
-  arguments.uptime_s = may_have_foreign_data ? 0 : least_uptime_s;
+  NamedArguments arguments(call);
+  arguments.Add("run_id", history.server_identity);
+  arguments.Add("fingerprint", reconfigures ? options_.fingerprint : fingerprint_);
+  arguments.Add("max_ttl_ms", QuarantineLength(index).count());
+  arguments.Add("uptime_s", may_have_foreign_data ? 0 : least_uptime_s);
   // If the server's clock was set back, it was ahead while the server loaded its data, and so valid
   // locks may have been dropped as expired.
-  arguments.trusts_persistence = options_.trust_persistence && handshake.durable &&
-                                 !may_have_foreign_data && !info.was_clock_set_back;
-  arguments.is_new_installation = options_.new_installation;
-  arguments.has_had_data = node.history.had_metadata || info.flushed || info.evicted;
-  arguments.reconfigures = reconfigures;
+  const bool is_disk_sound =
+      handshake.durable && !may_have_foreign_data && !info.was_clock_set_back;
+  arguments.Add("trusts_disk", options_.trust_persistence && is_disk_sound);
+  arguments.Add("is_declared_new", options_.new_installation);
+  arguments.Add("saw_data_loss", history.had_metadata || info.flushed || info.evicted);
+  arguments.Add("reconfigures", reconfigures);
   // Only the first check on a connection reports whether the server is durable. That setting may
   // change later, and a client with a more recent handshake may have stored the new value.
-  if (!node.connection.was_guard_read) arguments.is_durable = handshake.durable;
-  arguments.largest_counter_seen = node.history.largest_counter_seen;
-  arguments.client_unix_ms = unix_ms;
-  if (node.history.quarantine_ends_at <= now) {
-    arguments.elapsed_quarantine_end = node.history.quarantine_end_text;
-  }
-  if (reconfigures) arguments.replaced_max_ttl = reconfiguration_.replaced_max_ttl();
+  arguments.AddIf(is_first_check, "durability", handshake.durable);
+  arguments.Add("seen_counter", history.largest_counter_seen);
+  arguments.Add("client_now", unix_ms);
+  arguments.AddIf(history.quarantine_ends_at <= now, "waited_till", history.quarantine_end_text);
+  arguments.Add("other_leases_ms", reconfigures ? reconfiguration_.replaced_max_ttl().count() : 0);
   // A seat has no overlap, because the length of its quarantine already allows for that (F11).
-  if (!options_.IsSeat(index)) {
-    arguments.master_overlap = handshake.overlap;
-    arguments.was_overlap_just_read =
-        handshake.min_replicas.has_value() && !node.connection.was_guard_read;
-  }
-  if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
-  arguments.is_read_only = options_.is_read_only;
-  arguments.open_node_quarantine_end = node.history.open_node_quarantine_end;
-  SetPreviousServerArguments(node, arguments);
-  if (options_.records_key_prefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
-  arguments.may_evict_keys = info.may_evict_keys();
-  arguments.trusts_failover = options_.TrustsFailover(index, handshake);
-  if (info.was_replica() && !node.connection.was_guard_read) {
-    arguments.replica_uptime_s = least_uptime_s;
-  }
-  const bool was_admitted = node.connection.was_guard_read && node.history.had_our_fingerprint;
-  arguments.may_identity_be_outdated = was_admitted && !node.answer.is_info_hidden_from_scripts;
-  call.Argument(node.history.server_identity);
-  call.Argument(reconfigures ? options_.fingerprint : fingerprint_);
-  AppendAdmitArguments(arguments, call);
+  arguments.Add("overlap_ms", is_seat ? 0 : handshake.overlap.count());
+  arguments.Add("is_overlap_exact", !is_seat && is_first_check && handshake.min_replicas);
+  arguments.AddIf(info.is_redis_8_or_later(), "io_threads", info.io_threads);
+  arguments.Add("is_read_only", options_.is_read_only);
+  arguments.Add("seen_till", history.open_node_quarantine_end);
+  arguments.Add("other_server_at", PreviousServerTime(node));
+  arguments.Add("ran_beside_other", RanBesidePreviousServer(node));
+  arguments.Add("prefix", options_.records_key_prefix() ? PrefixEntry(*options_.key_prefix) : "");
+  arguments.Add("may_evict", info.may_evict_keys());
+
+  // The remaining arguments have a value only if the user trusts failovers (F9).
+  const bool trusts = options_.TrustsFailover(index, handshake);
+  const bool was_replica = info.was_replica() && is_first_check;
+  const bool saw_other_server = history.previous_server_served_at != kLongAgo;
+  const bool was_admitted = !is_first_check && history.had_our_fingerprint;
+  const bool may_be_outdated = was_admitted && !node.answer.is_info_hidden_from_scripts;
+  arguments.AddIf(trusts, "failover_pause_ms", kTrustedFailoverPause.count());
+  arguments.AddIf(trusts && was_replica, "replica_uptime_s", least_uptime_s);
+  arguments.AddIf(trusts && saw_other_server, "other_server_id", history.previous_server_identity);
+  arguments.AddIf(trusts, "may_be_outdated", may_be_outdated);
 }
 
 // With only one node, the configuration includes the server's address, but clients may reach that

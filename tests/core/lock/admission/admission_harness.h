@@ -53,6 +53,11 @@ class AdmissionHarness {
     admission.WriteRequest(node, request, unix_ms, now, call);
     return Separate(call, 1).at(0).arguments;
   }
+  // Returns the arguments of admit.lua by their names.
+  std::map<std::string, std::string> AdmitArgumentsOf(
+      int node, Admission::Request request = Admission::Request::kAdmit) const {
+    return ByName(ArgumentsOf(node, request));
+  }
   void Answer(int node, std::initializer_list<std::string_view> texts) {
     SetArray(reply_, texts);
     admission.OnAnswer(node, reply_.root(), now);

@@ -144,7 +144,7 @@ TEST(WipedTest, NodeIsAskedAgainAndSaidToBeWiped) {
   h.admission.OnNotOpen(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("saw_data_loss"), "1");
   h.guards[0] = {.open = false, .till = h.now + 30s};
   h.AnswerState(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kQuarantined);
@@ -160,7 +160,7 @@ TEST(WipedTest, AnswerThatWasUnderWayIsNotBelieved) {
   h.AnswerState(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("saw_data_loss"), "1");
 }
 
 TEST(InstallTest, AsksAllConnectedNodesToTakeOurConfiguration) {
@@ -173,7 +173,7 @@ TEST(InstallTest, AsksAllConnectedNodesToTakeOurConfiguration) {
   EXPECT_EQ(h.Next(1), Admission::Request::kReconfigure)
       << "without waiting for the next look at it";
   EXPECT_EQ(h.Next(2), Admission::Request::kNone) << "down";
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kReconfigure).at(7), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(1, Admission::Request::kReconfigure).at("reconfigures"), "1");
   h.AnswerState(0);
   EXPECT_TRUE(h.admission.is_reconfiguring());
   h.AnswerState(1);
@@ -187,12 +187,12 @@ TEST(InstallTest, TellsEachNodeOfTheLeasesOfTheOldQuorum) {
   h.Admit(1);
   Mismatch(h, 0);
   h.admission.StartReconfiguration();
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kReconfigure).at(12), "0")
+  EXPECT_EQ(h.AdmitArgumentsOf(1, Admission::Request::kReconfigure).at("other_leases_ms"), "0")
       << "one of three was no quorum";
   Mismatch(h, 0, kOfOneNode);
   h.admission.StartReconfiguration();
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kReconfigure).at(12), "60000");
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kAdmit).at(12), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(1, Admission::Request::kReconfigure).at("other_leases_ms"), "60000");
+  EXPECT_EQ(h.AdmitArgumentsOf(1).at("other_leases_ms"), "0");
 }
 
 TEST(InstallTest, ComesBehindAQuestionThatIsUnderWay) {

@@ -52,15 +52,15 @@ TEST(ReplicasAdmissionTest, OverlapIsExactOnlyInTheFirstRequestOfAConnection) {
   greeting.min_replicas = 1;
   greeting.info.major_version = 8;
   greeting.info.io_threads = true;
-  const auto last_arguments = [&h] {
-    const std::vector<std::string> all = h.ArgumentsOf(0, Admission::Request::kAdmit);
-    return std::vector<std::string>(all.begin() + 13, all.begin() + 16);
+  const auto overlap_arguments = [&h] {
+    const auto all = h.AdmitArgumentsOf(0);
+    return std::vector{all.at("overlap_ms"), all.at("is_overlap_exact"), all.at("io_threads")};
   };
   h.Connect(0, greeting);
-  EXPECT_THAT(last_arguments(), ElementsAre("4000", "1", "1"));
+  EXPECT_THAT(overlap_arguments(), ElementsAre("4000", "1", "1"));
   h.Next(0);
   h.AnswerState(0);
-  EXPECT_THAT(last_arguments(), ElementsAre("4000", "0", "1"));
+  EXPECT_THAT(overlap_arguments(), ElementsAre("4000", "0", "1"));
 }
 
 }  // namespace

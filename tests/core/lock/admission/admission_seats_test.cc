@@ -31,9 +31,12 @@ TEST(SeatAdmissionTest, IsNeverTrustedAndAlwaysAsIfJustStarted) {
   HandshakeResult durable = SeatGreeting(1);
   durable.durable = true;
   h.Connect(1, durable);
-  EXPECT_THAT(h.ArgumentsOf(1, Admission::Request::kAdmit),
-              ElementsAre("run1", kSeats, "45000", "0", "0", "0", "0", "0", "1", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0", "", "1"));
+  EXPECT_EQ(h.AdmitArgumentsOf(1), ByName(AdmitArguments({{"run_id", "run1"},
+                                                          {"fingerprint", kSeats},
+                                                          {"max_ttl_ms", "45000"},
+                                                          {"durability", "1"},
+                                                          {"client_now", "5000"},
+                                                          {"may_evict", "1"}})));
 }
 
 TEST(SeatAdmissionTest, FreshInstallationIsTakenForThat) {
@@ -41,7 +44,7 @@ TEST(SeatAdmissionTest, FreshInstallationIsTakenForThat) {
   options.new_installation = true;
   AdmissionHarness h(options);
   h.Connect(1, SeatGreeting(1));
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kAdmit).at(5), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(1).at("is_declared_new"), "1");
 }
 
 TEST(SeatAdmissionTest, QuarantineLastsForTheNodeTimeoutLonger) {
@@ -50,15 +53,14 @@ TEST(SeatAdmissionTest, QuarantineLastsForTheNodeTimeoutLonger) {
   greeting.cluster_node_timeout = 5s;
   AdmissionHarness asked(options);
   asked.Connect(1, greeting);
-  EXPECT_EQ(asked.ArgumentsOf(1, Admission::Request::kAdmit).at(2), "35000");
+  EXPECT_EQ(asked.AdmitArgumentsOf(1).at("max_ttl_ms"), "35000");
   EXPECT_EQ(asked.ArgumentsOf(1, Admission::Request::kOpen).at(4), "35000") << "young for as long";
   options.cluster_node_timeout = 2s;
   AdmissionHarness told(options);
   told.Connect(1, greeting);
-  EXPECT_EQ(told.ArgumentsOf(1, Admission::Request::kAdmit).at(2), "35000")
-      << "the longer one counts";
+  EXPECT_EQ(told.AdmitArgumentsOf(1).at("max_ttl_ms"), "35000") << "the longer one counts";
   told.Connect(1, SeatGreeting(1));
-  EXPECT_EQ(told.ArgumentsOf(1, Admission::Request::kAdmit).at(2), "32000");
+  EXPECT_EQ(told.AdmitArgumentsOf(1).at("max_ttl_ms"), "32000");
 }
 
 TEST(SeatAdmissionTest, NodesBesideASeatAreAskedAsEver) {
@@ -69,9 +71,13 @@ TEST(SeatAdmissionTest, NodesBesideASeatAreAskedAsEver) {
   durable.durable = true;
   durable.cluster_node_timeout = 5s;
   h.Connect(0, durable);
-  EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
-              ElementsAre("run0", "ours", "30000", "99", "1", "0", "0", "0", "1", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0", "", "0"));
+  EXPECT_EQ(h.AdmitArgumentsOf(0), ByName(AdmitArguments({{"run_id", "run0"},
+                                                          {"fingerprint", "ours"},
+                                                          {"max_ttl_ms", "30000"},
+                                                          {"uptime_s", "99"},
+                                                          {"trusts_disk", "1"},
+                                                          {"durability", "1"},
+                                                          {"client_now", "5000"}})));
 }
 
 TEST(SeatAdmissionTest, SaysThatItsSlotIsWithAnotherServer) {

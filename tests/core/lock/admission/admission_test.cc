@@ -8,10 +8,9 @@ namespace {
 // The flags of an admit: trust, new, wiped, force.
 std::string Flags(const AdmissionHarness& h, int node,
                   Admission::Request request = Admission::Request::kAdmit) {
-  std::string flags;
-  const std::vector<std::string> arguments = h.ArgumentsOf(node, request);
-  for (std::size_t i = 4; i < 8; ++i) flags += arguments[i];
-  return flags;
+  const auto all = h.AdmitArgumentsOf(node, request);
+  return all.at("trusts_disk") + all.at("is_declared_new") + all.at("saw_data_loss") +
+         all.at("reconfigures");
 }
 
 TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
@@ -21,9 +20,11 @@ TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
   h.Connect(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
-              ElementsAre("run0", "ours", "30000", "99", "0", "0", "0", "0", "0", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0", "", "0"));
+  EXPECT_EQ(h.AdmitArgumentsOf(0), ByName(AdmitArguments({{"run_id", "run0"},
+                                                          {"fingerprint", "ours"},
+                                                          {"max_ttl_ms", "30000"},
+                                                          {"uptime_s", "99"},
+                                                          {"client_now", "5000"}})));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone) << "one request at a time";
   h.AnswerState(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);
@@ -40,9 +41,9 @@ TEST(AdmissionTest, SaysHowDurableANodeIsOnceForEachConnection) {
   durable.durable = true;
   h.Connect(0, durable);
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(8), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("durability"), "1");
   h.AnswerState(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(8), "");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("durability"), "");
 }
 
 AdmissionOptions TrustingPersistence() {
@@ -57,10 +58,10 @@ TEST(AdmissionTest, DurableNodeWhoseClockWasSetBackIsNotTrusted) {
   HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   h.Connect(0, durable);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("trusts_disk"), "1");
   durable.info.was_clock_set_back = true;
   h.Connect(0, durable);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("trusts_disk"), "0");
 }
 
 // Returns why a single quarantined server grants no locks.
@@ -158,7 +159,7 @@ TEST(AdmissionTest, TakesAnUptimeForASecondLess) {
     greeting.info.uptime_s = told;
     h.Connect(0, greeting);
     EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-    EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), told == 2 ? "1" : "0");
+    EXPECT_EQ(h.AdmitArgumentsOf(0).at("uptime_s"), told == 2 ? "1" : "0");
   }
 }
 
@@ -258,12 +259,12 @@ TEST(AdmissionTest, ServerWhoseDataWasReplacedIsNotTrusted) {
   durable.durable = true;
   durable.info.uptime_s = 1000;
   h.Connect(0, durable);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "999");
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("uptime_s"), "999");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("trusts_disk"), "1");
   h.Admit(0);
   h.admission.OnNotOpen(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "0");
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("uptime_s"), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("trusts_disk"), "0");
 }
 
 // The node's guard must record a replica that attaches later, because the replica has copies of the
@@ -287,12 +288,12 @@ TEST(AdmissionTest, LargestCounterIsRememberedWhileANodeIsAway) {
   AdmissionHarness h(1, 1);
   h.guards[0].mark = 70;
   h.Admit(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(9), "70");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("seen_counter"), "70");
   h.admission.OnCounterWritten(0, 90);
   h.admission.OnCounterWritten(0, 80);
   h.admission.OnDisconnected(0);
   h.Connect(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(9), "90");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("seen_counter"), "90");
 }
 
 // Nobody's wall clock counts then, also after another connection.
@@ -301,11 +302,11 @@ TEST(AdmissionTest, QuarantineThatPassedByOurOwnClockIsNamed) {
   h.guards[0] = {.open = false, .till = h.now + 29s};
   h.Admit(0);
   h.now += 28s;
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(11), "");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("waited_till"), "");
   h.admission.OnDisconnected(0);
   h.now += 1s;
   h.Connect(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(11),
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("waited_till"),
             std::to_string(h.guards[0].till.time_since_epoch().count()));
 }
 
@@ -336,9 +337,9 @@ TEST(AdmissionTest, ServerThatWasAReplicaIsAnother) {
   const std::string run_id = promoted.info.run_id;
   promoted.info.promotion_offset = "672";
   h.Connect(0, promoted);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(0), run_id + ":672");
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "0");
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("run_id"), run_id + ":672");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("uptime_s"), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("trusts_disk"), "0");
 }
 
 TEST(AdmissionTest, EvictionPolicyIsAWarning) {
@@ -401,8 +402,9 @@ TEST(AdmissionTest, OneServerIsAskedAgainWithItsStoredAddress) {
   h.Answer(0, {"MISMATCH", stored, ":30000"});
   EXPECT_FALSE(h.admission.is_check_complete(0));
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(1), stored);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kReconfigure).at(1), options.fingerprint);
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("fingerprint"), stored);
+  EXPECT_EQ(h.AdmitArgumentsOf(0, Admission::Request::kReconfigure).at("fingerprint"),
+            options.fingerprint);
   h.Answer(0, {"MISMATCH", MakeFingerprint(1, 1, 20s, "b:2"), ":20000"});
   EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).cause, NodeCause::kOtherSettings);
 }
@@ -414,7 +416,7 @@ TEST(AdmissionTest, EvictionsInTheHandshakeAreNoFirstUse) {
   greeting.info.evicted = true;
   h.guards[0] = {.open = false, .till = h.now + 29s, .cause = "empty"};
   h.Connect(0, greeting);
-  EXPECT_EQ(h.ArgumentsOf(0, h.Next(0)).at(6), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0, h.Next(0)).at("saw_data_loss"), "1");
   h.AnswerState(0);
   EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
               StartsWith("it has evicted keys for lack of memory and may have lost locks, so it "
@@ -429,7 +431,7 @@ TEST(AdmissionTest, KeyPrefixIsRecordedAgainEveryHour) {
   EXPECT_EQ(h.admission.next_timer(), h.now + 1h);
   h.now += 1h;
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(20), "=613a");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("prefix"), "=613a");
 }
 
 class MovedAddressTest : public ::testing::Test {
@@ -441,8 +443,8 @@ class MovedAddressTest : public ::testing::Test {
     greeting.info.replica = replica;
     greeting.unix_ms = 50'000;
     h_.Connect(0, greeting);
-    const std::vector<std::string> all = h_.ArgumentsOf(0, Admission::Request::kAdmit);
-    return {all.at(18), all.at(19)};
+    const auto all = h_.AdmitArgumentsOf(0);
+    return {all.at("other_server_at"), all.at("ran_beside_other")};
   }
 
   AdmissionHarness h_{2, 2};

@@ -198,7 +198,7 @@ TEST_F(OpeningTest, NodeThatLostItsGuardOverItIsSaidToBeWiped) {
       << "a node that says so again and again is no reason to spin";
   five_.now += 500ms;
   EXPECT_EQ(five_.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(five_.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
+  EXPECT_EQ(five_.AdmitArgumentsOf(0).at("saw_data_loss"), "1");
 }
 
 TEST_F(OpeningTest, WaitsForANodeThatIsAskedForTheFirstTime) {

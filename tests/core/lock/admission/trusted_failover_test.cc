@@ -20,11 +20,11 @@ HandshakeResult PromotedServer(const std::string& run_id) {
   return handshake;
 }
 
-// Returns the arguments of admit.lua that only a trusting client sends.
+// Returns the arguments of admit.lua to which only a trusting client gives a value.
 std::vector<std::string> TrustArguments(const AdmissionHarness& h) {
-  constexpr int kUsualArguments = 22;
-  const std::vector<std::string> all = h.ArgumentsOf(0, Admission::Request::kAdmit);
-  return {all.begin() + kUsualArguments, all.end()};
+  const auto all = h.AdmitArgumentsOf(0);
+  return {all.at("failover_pause_ms"), all.at("replica_uptime_s"), all.at("other_server_id"),
+          all.at("may_be_outdated")};
 }
 
 TEST(TrustedFailoverTest, OnlyTheFirstCheckOfAConnectionReportsAPromotion) {
@@ -94,8 +94,7 @@ TEST(TrustedFailoverTest, AReadOnlyClientWaitsOutAQuarantineThatItDoesNotStart) 
                  /*unstored=*/"1"});
   };
   const auto reports_old_server = [&h] {
-    constexpr int kOtherServerAt = 18;
-    return !h.ArgumentsOf(0, Admission::Request::kAdmit).at(kOtherServerAt).empty();
+    return !h.AdmitArgumentsOf(0).at("other_server_at").empty();
   };
   const TimePoint start = h.now;
   while (h.admission.voters().none()) {
@@ -133,7 +132,7 @@ TEST(TrustedFailoverTest, ASentinelGroupIsNotTrusted) {
   handshake.info.needs_replicas = true;
   handshake.group.emplace();
   h.Connect(0, handshake);
-  EXPECT_THAT(TrustArguments(h), ElementsAre());
+  EXPECT_THAT(TrustArguments(h), ElementsAre("", "", "", ""));
   EXPECT_THAT(WarningText(h.admission, 0), HasSubstr("has no effect on a Sentinel group"));
 }
 
@@ -149,7 +148,7 @@ TEST(TrustedFailoverTest, AClusterIsNotTrustedAndSaysSoOnce) {
     handshake.info.cluster = true;
     h.Connect(seat, handshake);
   }
-  EXPECT_THAT(TrustArguments(h), ElementsAre());
+  EXPECT_THAT(TrustArguments(h), ElementsAre("", "", "", ""));
   EXPECT_THAT(WarningText(h.admission, 0), HasSubstr("has no effect on a cluster"));
   EXPECT_EQ(WarningText(h.admission, 1), "");
 }

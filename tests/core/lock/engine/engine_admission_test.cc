@@ -30,7 +30,8 @@ bool ReportsAMove(EngineHarness& h, milliseconds server_ahead = 0ms) {
   greeting.clock_offset_ms += server_ahead.count();
   h.Down(0);
   h.engine()->OnNodeReady(0, greeting, h.now());
-  return std::ranges::find(h.sent(), "admit", &Sent::script)->arguments.at(19) == "1";
+  const auto admit = std::ranges::find(h.sent(), "admit", &Sent::script);
+  return ByName(admit->arguments).at("ran_beside_other") == "1";
 }
 
 TEST(EngineAdmissionTest, AWaiterWitnessesAMovedAddress) {
@@ -183,7 +184,7 @@ TEST(EngineAdmissionTest, NodeThatLostItsDataIsAskedAgainWhileAttemptsFail) {
   EXPECT_TRUE(IsNoQuorum(h.status())) << h.status();
   EXPECT_THAT(Message(h.status()), HasSubstr("n0 quarantined: it lost its data, or was set up"));
   EXPECT_EQ(h.Waiting(0), "admit release");
-  EXPECT_EQ(h.At(0).arguments.at(6), "1") << "wiped";
+  EXPECT_EQ(ByName(h.At(0).arguments).at("saw_data_loss"), "1");
   h.Acquire();
   EXPECT_TRUE(h.done());
   h.AnswerState(0, "4712");
@@ -201,7 +202,7 @@ TEST(EngineAdmissionTest, ExtensionNoticesANodeThatLostItsDataToo) {
   EXPECT_TRUE(IsNoQuorum(*h.extended())) << *h.extended();
   EXPECT_EQ(h.losses(), 0) << "whether the lock went, too, the next extension will tell";
   ASSERT_EQ(h.Waiting(0), "admit");
-  EXPECT_EQ(h.At(0).arguments.at(6), "1");
+  EXPECT_EQ(ByName(h.At(0).arguments).at("saw_data_loss"), "1");
   h.AnswerState(0, "", ":30000");
   h.Extend(id, 10s);
   h.Absent(0);

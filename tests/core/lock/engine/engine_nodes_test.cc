@@ -107,7 +107,7 @@ TEST_F(ReconfigureTest, EndsWhenAllConnectedNodesHaveAnswered) {
   h_.Down(2);
   Reconfigure();
   ASSERT_EQ(h_.Waiting(0) + h_.Waiting(1) + h_.Waiting(2), "admitadmit");
-  EXPECT_EQ(h_.At(1).arguments.at(7), "1") << "force";
+  EXPECT_EQ(ByName(h_.At(1).arguments).at("reconfigures"), "1");
   h_.AnswerState(0, "4711");
   EXPECT_FALSE(statuses_);
   h_.AnswerState(1, "", ":30000");

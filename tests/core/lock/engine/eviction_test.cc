@@ -19,7 +19,8 @@ TEST(EvictionTest, OnlyNodesThatMayHaveShadowsGetWrappers) {
     HandshakeResult handshake = h.GreetingOf(node);
     handshake.info.maxmemory_policy = policies[node];
     h.engine()->OnNodeReady(node, handshake, h.now());
-    EXPECT_EQ(h.At(node).arguments.back(), policies[node] == "noeviction" ? "0" : "1");
+    EXPECT_EQ(ByName(h.At(node).arguments).at("may_evict"),
+              policies[node] == "noeviction" ? "0" : "1");
     AnswerAdmit(h, node, /*has_shadows=*/node > 0);
   }
   h.Acquire();
@@ -89,7 +90,7 @@ TEST(EvictionTest, ANewPolicyRepeatsTheAdmissionAndWarnsOnlyOfAllKeys) {
   Connected h(options);
   log.Take();
   h.engine()->OnEvictionPolicyChanged(0, "volatile-lru", h.now());
-  EXPECT_EQ(h.At(0).arguments.back(), "1");
+  EXPECT_EQ(ByName(h.At(0).arguments).at("may_evict"), "1");
   AnswerAdmit(h, 0, /*has_shadows=*/true);
   EXPECT_THAT(log.Take(), IsEmpty());
   EXPECT_THAT(h.sent(), IsEmpty());

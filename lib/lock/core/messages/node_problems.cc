@@ -73,7 +73,7 @@ std::string MissingRunIdText(const Admission& admission, int index) {
          AcknowledgementOf(WarningKind::kHiddenFailOver, admission.options().setting_style);
 }
 
-std::string RefusalText(const Admission& admission, int index) {
+std::string WhyNodeIsRefused(const Admission& admission, int index) {
   const GuardConnection& connection = admission.node(index).connection;
   const SettingStyle style = admission.options().setting_style;
   switch (connection.refusal) {
@@ -113,7 +113,7 @@ NodeCause RefusalCause(const Admission& admission, int index) {
 
 NodeProblem ProblemOfRefusedNode(const Admission& admission, int index) {
   const GuardState& node = admission.node(index);
-  NodeProblem problem = {Vote::kRefused, RefusalText(admission, index),
+  NodeProblem problem = {Vote::kRefused, WhyNodeIsRefused(admission, index),
                          RefusalCause(admission, index)};
   if (admission.options().filtered_out.empty() || node.is_refused_by_handshake()) return problem;
   if (!HaveDifferentNodes(node.history.other_fingerprint, admission.fingerprint())) return problem;
@@ -142,7 +142,7 @@ std::string TroubleOfExcludedSeat(const Admission& admission, int index) {
   const GuardState& seat = admission.node(index);
   if (!seat.history.exclusion) return "";
   if (!seat.is_connected()) return seat.history.why_unreachable;
-  return seat.is_refused() ? RefusalText(admission, index) : ProblemOfRequest(seat).reason;
+  return seat.is_refused() ? WhyNodeIsRefused(admission, index) : ProblemOfRequest(seat).reason;
 }
 
 // Returns why a node does not vote although the time of its quarantine is over.

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_TESTS_CORE_SUITE_H_
 #define HOLDFAST_TESTS_CORE_SUITE_H_
 
+#include "core/admit_arguments.h"
 #include "core/lock/engine/engine_harness.h"
 #include "core/lock/engine/event_log.h"
 #include "core/lock/engine/share_harness.h"
@@ -17,6 +18,8 @@
 #include "lock/core/admission/fingerprint.h"
 #include "lock/core/connections/node_connection.h"
 #include "lock/core/limits.h"
+#include "lock/core/messages/node_problems.h"
+#include "lock/core/messages/node_warnings.h"
 #include "metrics/histogram.h"
 #include "redis/core/auth.h"
 #include "redis/core/cluster/command_table.h"

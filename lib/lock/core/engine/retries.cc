@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lock/core/messages/node_problems.h"
+
 namespace holdfast::core {
 namespace {
 
@@ -69,7 +71,7 @@ void Retries::ExtendWaitForRestartOrFailover(Acquisition& call, TimePoint now) c
   for (const int node : context_.all_nodes()) {
     const std::optional<milliseconds> left = admission.QuarantineTimeLeft(node, now);
     if (!left) continue;
-    const NodeCause cause = admission.Problem(node, now).cause;
+    const NodeCause cause = ProblemOfAdmission(admission, node, now).cause;
     if (cause != NodeCause::kRestarted && cause != NodeCause::kTrustedFailover) continue;
     call.retry.outlasts_quarantine = true;
     call.deadline = std::max(call.deadline, context_.Deadline(now + *left));

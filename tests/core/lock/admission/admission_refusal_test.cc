@@ -23,8 +23,8 @@ TEST(RefusalTest, NodeOfAnotherConfigurationSaysHowItDiffers) {
   AdmissionHarness h = WithFingerprint();
   Mismatch(h, 0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
-  EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kRefused);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("for quorum 3, not 2"));
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).vote, Vote::kRefused);
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason, HasSubstr("for quorum 3, not 2"));
 }
 
 TEST(RefusalTest, NodeOfAnotherConfigurationIsAskedAgainAfterFiveSeconds) {
@@ -50,7 +50,7 @@ TEST(RefusalTest, NobodyVotesWhileAnotherConfigurationHasAQuorum) {
   EXPECT_EQ(h.admission.voters().count(), 2U);
   Mismatch(h, 0, kOfOneNode);
   EXPECT_EQ(h.admission.voters().count(), 0U);
-  EXPECT_EQ(h.admission.Problem(1, h.now).vote, Vote::kRefused);
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 1, h.now).vote, Vote::kRefused);
   EXPECT_EQ(h.admission.voters_for_extension(h.now).count(), 2U) << "leases that are held are kept";
   h.admission.OnDisconnected(0);
   EXPECT_EQ(h.admission.voters().count(), 0U) << "other clients may still reach it";
@@ -84,7 +84,7 @@ TEST(RefusalTest, ReplicaIsNeverAsked) {
   replica.info.replica = true;
   h.Connect(0, replica);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("replica"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason, HasSubstr("replica"));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever) << "nothing of it changes with time";
 }
@@ -99,7 +99,7 @@ TEST(RefusalTest, ServerBehindTwoAddressesHasOneVote) {
   h.AnswerState(1);
   EXPECT_EQ(h.admission.voting_state(1), VotingState::kVoting);
   EXPECT_EQ(h.admission.voting_state(2), VotingState::kRefused);
-  EXPECT_THAT(h.admission.Problem(2, h.now).reason, HasSubstr("the same server as n1"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 2, h.now).reason, HasSubstr("the same server as n1"));
   EXPECT_EQ(h.Next(2), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever);
 }
@@ -144,7 +144,7 @@ TEST(WipedTest, NodeIsAskedAgainAndSaidToBeWiped) {
   h.admission.OnNotOpen(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("saw_data_loss"), "1");
   h.guards[0] = {.open = false, .till = h.now + 30s};
   h.AnswerState(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kQuarantined);
@@ -160,7 +160,7 @@ TEST(WipedTest, AnswerThatWasUnderWayIsNotBelieved) {
   h.AnswerState(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("saw_data_loss"), "1");
 }
 
 TEST(InstallTest, AsksAllConnectedNodesToTakeOurConfiguration) {
@@ -173,7 +173,7 @@ TEST(InstallTest, AsksAllConnectedNodesToTakeOurConfiguration) {
   EXPECT_EQ(h.Next(1), Admission::Request::kReconfigure)
       << "without waiting for the next look at it";
   EXPECT_EQ(h.Next(2), Admission::Request::kNone) << "down";
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kReconfigure).at(7), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(1, Admission::Request::kReconfigure).at("reconfigures"), "1");
   h.AnswerState(0);
   EXPECT_TRUE(h.admission.is_reconfiguring());
   h.AnswerState(1);
@@ -187,12 +187,12 @@ TEST(InstallTest, TellsEachNodeOfTheLeasesOfTheOldQuorum) {
   h.Admit(1);
   Mismatch(h, 0);
   h.admission.StartReconfiguration();
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kReconfigure).at(12), "0")
+  EXPECT_EQ(h.AdmitArgumentsOf(1, Admission::Request::kReconfigure).at("other_leases_ms"), "0")
       << "one of three was no quorum";
   Mismatch(h, 0, kOfOneNode);
   h.admission.StartReconfiguration();
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kReconfigure).at(12), "60000");
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kAdmit).at(12), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(1, Admission::Request::kReconfigure).at("other_leases_ms"), "60000");
+  EXPECT_EQ(h.AdmitArgumentsOf(1).at("other_leases_ms"), "0");
 }
 
 TEST(InstallTest, ComesBehindAQuestionThatIsUnderWay) {

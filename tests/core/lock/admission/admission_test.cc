@@ -8,10 +8,9 @@ namespace {
 // The flags of an admit: trust, new, wiped, force.
 std::string Flags(const AdmissionHarness& h, int node,
                   Admission::Request request = Admission::Request::kAdmit) {
-  std::string flags;
-  const std::vector<std::string> arguments = h.ArgumentsOf(node, request);
-  for (std::size_t i = 4; i < 8; ++i) flags += arguments[i];
-  return flags;
+  const auto all = h.AdmitArgumentsOf(node, request);
+  return all.at("trusts_disk") + all.at("is_declared_new") + all.at("saw_data_loss") +
+         all.at("reconfigures");
 }
 
 TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
@@ -21,9 +20,11 @@ TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
   h.Connect(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
-              ElementsAre("run0", "ours", "30000", "99", "0", "0", "0", "0", "0", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0", "", "0"));
+  EXPECT_EQ(h.AdmitArgumentsOf(0), ByName(AdmitArguments({{"run_id", "run0"},
+                                                          {"fingerprint", "ours"},
+                                                          {"max_ttl_ms", "30000"},
+                                                          {"uptime_s", "99"},
+                                                          {"client_now", "5000"}})));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone) << "one request at a time";
   h.AnswerState(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);
@@ -40,9 +41,9 @@ TEST(AdmissionTest, SaysHowDurableANodeIsOnceForEachConnection) {
   durable.durable = true;
   h.Connect(0, durable);
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(8), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("durability"), "1");
   h.AnswerState(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(8), "");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("durability"), "");
 }
 
 AdmissionOptions TrustingPersistence() {
@@ -57,17 +58,17 @@ TEST(AdmissionTest, DurableNodeWhoseClockWasSetBackIsNotTrusted) {
   HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   h.Connect(0, durable);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("trusts_disk"), "1");
   durable.info.was_clock_set_back = true;
   h.Connect(0, durable);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("trusts_disk"), "0");
 }
 
 // Returns why a single quarantined server grants no locks.
 std::string ReasonOfWait(AdmissionHarness& h, std::string_view cause) {
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.Answer(0, {"STATE", "", ":30000", ":0", "0", ":0", "42", "77", cause, "run0"});
-  return h.admission.Problem(0, h.now).reason;
+  return ProblemOfAdmission(h.admission, 0, h.now).reason;
 }
 
 TEST(AdmissionTest, AFirstQuarantineNamesItsRemediesAndIsCheckedEachSecond) {
@@ -101,8 +102,8 @@ TEST(AdmissionTest, AReaderTellsANewServerFromAForcedQuarantine) {
   ASSERT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.Answer(0, {"EMPTY"});
   h.Answer(1, {"EMPTY", "forced"});
-  EXPECT_EQ(h.admission.Problem(0, h.now).cause, NodeCause::kNotSetUp);
-  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("an operator"));
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).cause, NodeCause::kNotSetUp);
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 1, h.now).reason, HasSubstr("an operator"));
 }
 
 TEST(AdmissionTest, ReconnectedNodeIsAskedAnew) {
@@ -158,7 +159,7 @@ TEST(AdmissionTest, TakesAnUptimeForASecondLess) {
     greeting.info.uptime_s = told;
     h.Connect(0, greeting);
     EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-    EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), told == 2 ? "1" : "0");
+    EXPECT_EQ(h.AdmitArgumentsOf(0).at("uptime_s"), told == 2 ? "1" : "0");
   }
 }
 
@@ -173,7 +174,7 @@ TEST(AdmissionTest, ShutNodeIsQuarantinedAndTellsForHowLong) {
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kQuarantined);
   h.now += 2s;
   EXPECT_EQ(h.admission.QuarantineTimeLeft(0, h.now), 27s);
-  const NodeProblem problem = h.admission.Problem(0, h.now);
+  const NodeProblem problem = ProblemOfAdmission(h.admission, 0, h.now);
   EXPECT_EQ(problem.vote, Vote::kQuarantined);
   EXPECT_THAT(
       problem.reason,
@@ -185,7 +186,8 @@ TEST(AdmissionTest, NodeThatStartedLongAgoMayHaveLostItsLocks) {
   AdmissionHarness h(3, 2);
   h.guards[0] = {.open = false, .till = h.now + 29s};
   h.Admit(0);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("may have lost its locks"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
+              HasSubstr("may have lost its locks"));
 }
 
 TEST(AdmissionTest, NodeAskedForNothingButTimeSaysWhatItWaitsFor) {
@@ -193,9 +195,11 @@ TEST(AdmissionTest, NodeAskedForNothingButTimeSaysWhatItWaitsFor) {
   h.guards[0].open = false;
   h.Admit(0);
   EXPECT_EQ(h.admission.QuarantineTimeLeft(0, h.now), std::nullopt);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("its wait is just ending"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
+              HasSubstr("its wait is just ending"));
   h.RunUntil(h.now + 10ms);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("waiting for the other nodes"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
+              HasSubstr("waiting for the other nodes"));
 }
 
 TEST(AdmissionTest, ErrorIsShownAndAskedAgainAfterAWhile) {
@@ -204,8 +208,8 @@ TEST(AdmissionTest, ErrorIsShownAndAskedAgainAfterAWhile) {
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.admission.OnNoAnswer(0, {Vote::kDenied, "NOPERM no permission"}, h.now);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
-  EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kDenied);
-  EXPECT_EQ(h.admission.Problem(0, h.now).reason, "NOPERM no permission");
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).vote, Vote::kDenied);
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).reason, "NOPERM no permission");
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), h.now + 500ms);
   h.now += 500ms;
@@ -223,7 +227,7 @@ TEST(AdmissionTest, AnswerOfUnknownFormIsAnError) {
     EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
     h.Answer(0, answer);
     EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
-    EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kError);
+    EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).vote, Vote::kError);
   }
 }
 
@@ -244,7 +248,7 @@ TEST(AdmissionTest, CounterMarkThatIsNoneIsAnError) {
     h.Connect(0);
     EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
     h.Answer(0, {"STATE", "", ":0", mark, "0", ":0", "42", "0", ""});
-    EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kError) << mark;
+    EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).vote, Vote::kError) << mark;
   }
 }
 
@@ -255,12 +259,12 @@ TEST(AdmissionTest, ServerWhoseDataWasReplacedIsNotTrusted) {
   durable.durable = true;
   durable.info.uptime_s = 1000;
   h.Connect(0, durable);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "999");
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("uptime_s"), "999");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("trusts_disk"), "1");
   h.Admit(0);
   h.admission.OnNotOpen(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "0");
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("uptime_s"), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("trusts_disk"), "0");
 }
 
 // The node's guard must record a replica that attaches later, because the replica has copies of the
@@ -284,12 +288,12 @@ TEST(AdmissionTest, LargestCounterIsRememberedWhileANodeIsAway) {
   AdmissionHarness h(1, 1);
   h.guards[0].mark = 70;
   h.Admit(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(9), "70");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("seen_counter"), "70");
   h.admission.OnCounterWritten(0, 90);
   h.admission.OnCounterWritten(0, 80);
   h.admission.OnDisconnected(0);
   h.Connect(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(9), "90");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("seen_counter"), "90");
 }
 
 // Nobody's wall clock counts then, also after another connection.
@@ -298,11 +302,11 @@ TEST(AdmissionTest, QuarantineThatPassedByOurOwnClockIsNamed) {
   h.guards[0] = {.open = false, .till = h.now + 29s};
   h.Admit(0);
   h.now += 28s;
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(11), "");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("waited_till"), "");
   h.admission.OnDisconnected(0);
   h.now += 1s;
   h.Connect(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(11),
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("waited_till"),
             std::to_string(h.guards[0].till.time_since_epoch().count()));
 }
 
@@ -333,9 +337,9 @@ TEST(AdmissionTest, ServerThatWasAReplicaIsAnother) {
   const std::string run_id = promoted.info.run_id;
   promoted.info.promotion_offset = "672";
   h.Connect(0, promoted);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(0), run_id + ":672");
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "0");
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("run_id"), run_id + ":672");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("uptime_s"), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("trusts_disk"), "0");
 }
 
 TEST(AdmissionTest, EvictionPolicyIsAWarning) {
@@ -343,10 +347,10 @@ TEST(AdmissionTest, EvictionPolicyIsAWarning) {
   HandshakeResult evicting = AdmissionHarness::GreetingOf(0);
   evicting.info.maxmemory_policy = "allkeys-lru";
   h.Connect(0, evicting);
-  EXPECT_THAT(h.admission.Warning(0), HasSubstr("allkeys-lru"));
+  EXPECT_THAT(WarningText(h.admission, 0), HasSubstr("allkeys-lru"));
   evicting.info.maxmemory_policy = "noeviction";
   h.Connect(0, evicting);
-  EXPECT_EQ(h.admission.Warning(0), "");
+  EXPECT_EQ(WarningText(h.admission, 0), "");
 }
 
 TEST(AdmissionTest, NodeThatForgetsNothingIsNewOrLostItsData) {
@@ -357,13 +361,13 @@ TEST(AdmissionTest, NodeThatForgetsNothingIsNewOrLostItsData) {
   h.Connect(0, greeting);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.AnswerState(0);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason,
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
               StartsWith("it is new or has lost its data, so it must wait another 29 s"));
 }
 
 TEST(AdmissionTest, OfAWaitAtAFirstUseTheWayOutIsNamed) {
   AdmissionHarness h(2, 2);
-  const auto reason = [&] { return h.admission.Problem(0, h.now).reason; };
+  const auto reason = [&] { return ProblemOfAdmission(h.admission, 0, h.now).reason; };
   h.guards[0] = h.guards[1] = {.open = false, .till = h.now + 29s, .cause = "empty"};
   h.Admit(0);
   EXPECT_THAT(reason(), HasSubstr("skip the wait once with `new_installation`"));
@@ -385,7 +389,7 @@ TEST(AdmissionTest, AQuarantineThatAnEarlierInitHasShortenedIsAFirstOne) {
   AdmissionHarness h(1, 1);
   h.guards[0] = {.open = false, .till = h.now + 9s, .cause = "started"};
   h.Admit(0);
-  EXPECT_EQ(h.admission.Problem(0, h.now).cause, NodeCause::kFirstWait);
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).cause, NodeCause::kFirstWait);
 }
 
 TEST(AdmissionTest, OneServerIsAskedAgainWithItsStoredAddress) {
@@ -398,10 +402,11 @@ TEST(AdmissionTest, OneServerIsAskedAgainWithItsStoredAddress) {
   h.Answer(0, {"MISMATCH", stored, ":30000"});
   EXPECT_FALSE(h.admission.is_check_complete(0));
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(1), stored);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kReconfigure).at(1), options.fingerprint);
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("fingerprint"), stored);
+  EXPECT_EQ(h.AdmitArgumentsOf(0, Admission::Request::kReconfigure).at("fingerprint"),
+            options.fingerprint);
   h.Answer(0, {"MISMATCH", MakeFingerprint(1, 1, 20s, "b:2"), ":20000"});
-  EXPECT_EQ(h.admission.Problem(0, h.now).cause, NodeCause::kOtherSettings);
+  EXPECT_EQ(ProblemOfAdmission(h.admission, 0, h.now).cause, NodeCause::kOtherSettings);
 }
 
 // The guard may be from a client that knows no evictions, or whose script could not call INFO.
@@ -411,9 +416,9 @@ TEST(AdmissionTest, EvictionsInTheHandshakeAreNoFirstUse) {
   greeting.info.evicted = true;
   h.guards[0] = {.open = false, .till = h.now + 29s, .cause = "empty"};
   h.Connect(0, greeting);
-  EXPECT_EQ(h.ArgumentsOf(0, h.Next(0)).at(6), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0, h.Next(0)).at("saw_data_loss"), "1");
   h.AnswerState(0);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason,
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
               StartsWith("it has evicted keys for lack of memory and may have lost locks, so it "
                          "must wait another 29 s"));
 }
@@ -426,7 +431,7 @@ TEST(AdmissionTest, KeyPrefixIsRecordedAgainEveryHour) {
   EXPECT_EQ(h.admission.next_timer(), h.now + 1h);
   h.now += 1h;
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(20), "=613a");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("prefix"), "=613a");
 }
 
 class MovedAddressTest : public ::testing::Test {
@@ -438,8 +443,8 @@ class MovedAddressTest : public ::testing::Test {
     greeting.info.replica = replica;
     greeting.unix_ms = 50'000;
     h_.Connect(0, greeting);
-    const std::vector<std::string> all = h_.ArgumentsOf(0, Admission::Request::kAdmit);
-    return {all.at(18), all.at(19)};
+    const auto all = h_.AdmitArgumentsOf(0);
+    return {all.at("other_server_at"), all.at("ran_beside_other")};
   }
 
   AdmissionHarness h_{2, 2};

@@ -20,11 +20,11 @@ HandshakeResult PromotedServer(const std::string& run_id) {
   return handshake;
 }
 
-// Returns the arguments of admit.lua that only a trusting client sends.
+// Returns the arguments of admit.lua to which only a trusting client gives a value.
 std::vector<std::string> TrustArguments(const AdmissionHarness& h) {
-  constexpr int kUsualArguments = 22;
-  const std::vector<std::string> all = h.ArgumentsOf(0, Admission::Request::kAdmit);
-  return {all.begin() + kUsualArguments, all.end()};
+  const auto all = h.AdmitArgumentsOf(0);
+  return {all.at("failover_pause_ms"), all.at("replica_uptime_s"), all.at("other_server_id"),
+          all.at("may_be_outdated")};
 }
 
 TEST(TrustedFailoverTest, OnlyTheFirstCheckOfAConnectionReportsAPromotion) {
@@ -59,7 +59,7 @@ TEST(TrustedFailoverTest, ThePauseAllowsExtensionsWhateverMaxTtlIs) {
   h.guards[0] = {.open = false, .till = h.now + 2s, .cause = "failover"};
   h.Admit(0);
   EXPECT_TRUE(h.admission.voters_for_extension(h.now).test(0));
-  const NodeProblem problem = h.admission.Problem(0, h.now);
+  const NodeProblem problem = ProblemOfAdmission(h.admission, 0, h.now);
   EXPECT_THAT(problem.reason,
               StartsWith("it has just taken over in a failover, so it must wait another 2 s"));
   EXPECT_EQ(problem.cause, NodeCause::kTrustedFailover);
@@ -71,7 +71,7 @@ TEST(TrustedFailoverTest, TrustEndsTheWarningAboutAMasterThatCannotBeWatched) {
   const auto warning = [&options] {
     AdmissionHarness h(options);
     h.Connect(0, PromotedServer("a"));
-    return h.admission.Warning(0);
+    return WarningText(h.admission, 0);
   };
   EXPECT_THAT(warning(), AllOf(HasSubstr("min-replicas-to-write 1"),
                                HasSubstr("HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over")));
@@ -94,15 +94,14 @@ TEST(TrustedFailoverTest, AReadOnlyClientWaitsOutAQuarantineThatItDoesNotStart) 
                  /*unstored=*/"1"});
   };
   const auto reports_old_server = [&h] {
-    constexpr int kOtherServerAt = 18;
-    return !h.ArgumentsOf(0, Admission::Request::kAdmit).at(kOtherServerAt).empty();
+    return !h.AdmitArgumentsOf(0).at("other_server_at").empty();
   };
   const TimePoint start = h.now;
   while (h.admission.voters().none()) {
     ASSERT_LT(h.now, start + 1min);
     const Admission::Request request = h.Next(0);
     if (request == Admission::Request::kNone) {
-      EXPECT_THAT(h.admission.Problem(0, h.now).reason,
+      EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason,
                   HasSubstr("the wait has not begun for others"));
       h.now = h.admission.next_timer();
       continue;
@@ -133,8 +132,8 @@ TEST(TrustedFailoverTest, ASentinelGroupIsNotTrusted) {
   handshake.info.needs_replicas = true;
   handshake.group.emplace();
   h.Connect(0, handshake);
-  EXPECT_THAT(TrustArguments(h), ElementsAre());
-  EXPECT_THAT(h.admission.Warning(0), HasSubstr("has no effect on a Sentinel group"));
+  EXPECT_THAT(TrustArguments(h), ElementsAre("", "", "", ""));
+  EXPECT_THAT(WarningText(h.admission, 0), HasSubstr("has no effect on a Sentinel group"));
 }
 
 TEST(TrustedFailoverTest, AClusterIsNotTrustedAndSaysSoOnce) {
@@ -149,9 +148,9 @@ TEST(TrustedFailoverTest, AClusterIsNotTrustedAndSaysSoOnce) {
     handshake.info.cluster = true;
     h.Connect(seat, handshake);
   }
-  EXPECT_THAT(TrustArguments(h), ElementsAre());
-  EXPECT_THAT(h.admission.Warning(0), HasSubstr("has no effect on a cluster"));
-  EXPECT_EQ(h.admission.Warning(1), "");
+  EXPECT_THAT(TrustArguments(h), ElementsAre("", "", "", ""));
+  EXPECT_THAT(WarningText(h.admission, 0), HasSubstr("has no effect on a cluster"));
+  EXPECT_EQ(WarningText(h.admission, 1), "");
 }
 
 TEST(TrustedFailoverTest, TheDefaultTtlSurvives) {
@@ -196,7 +195,7 @@ TEST(TrustedFailoverTest, AFullQuarantineNamesItsLikelyCause) {
   h.Connect(0, PromotedServer("a"));
   h.Next(0);
   h.AnswerState(0);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("one client without"));
+  EXPECT_THAT(ProblemOfAdmission(h.admission, 0, h.now).reason, HasSubstr("one client without"));
 }
 
 }  // namespace

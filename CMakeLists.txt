@@ -40,8 +40,9 @@ file(GLOB_RECURSE lua_files CONFIGURE_DEPENDS lib/scripts/*.lua)
 file(CONFIGURE OUTPUT lua_files.txt CONTENT "${lua_files}")
 add_custom_command(
   OUTPUT ${PROJECT_BINARY_DIR}/scripts.cc
-  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${PROJECT_BINARY_DIR} -P ${PROJECT_SOURCE_DIR}/lib/scripts/embed.cmake
-  DEPENDS ${lua_files} ${PROJECT_BINARY_DIR}/lua_files.txt lib/scripts/embed.cmake
+  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${PROJECT_BINARY_DIR}
+    -P ${PROJECT_SOURCE_DIR}/scripts/cmake/assemble_lua.cmake
+  DEPENDS ${lua_files} ${PROJECT_BINARY_DIR}/lua_files.txt scripts/cmake/assemble_lua.cmake
   VERBATIM)
 add_custom_target(holdfast_lua DEPENDS ${PROJECT_BINARY_DIR}/scripts.cc)
 

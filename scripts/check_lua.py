@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs luacheck for scripts/lint, on the Lua scripts and parts in FOLDER.
+"""Runs luacheck for scripts/lint, on the Lua scripts and parts in lib/scripts.
 
 Each file is checked alone, and knows only the names that its comments declare. So these lists are
 complete and exact:
@@ -14,6 +14,7 @@ complete and exact:
 A list that ends with a comma continues on the next line. A wrapper is checked without its script.
 """
 import dataclasses
+import os
 import re
 import subprocess
 import sys
@@ -22,6 +23,7 @@ from pathlib import Path
 
 INCLUDE = re.compile(r"^ *-- include ([a-z_]+)$")
 ORIGIN = re.compile(r"--\[\[(.+?):(\d+)\]\]")
+ASSEMBLER = Path(__file__).parent / "cmake/assemble_lua.cmake"
 LUACHECK = [
     "luacheck",
     "-",
@@ -114,7 +116,7 @@ def check_alone(file: Path, parts: dict[str, Path]) -> list[str]:
 
 
 def read_whole(script: Path, folder: Path) -> list[Line]:
-    """Reads a script that embed.cmake has written. Each of its pieces begins with its origin."""
+    """Reads an assembled script, in which each piece begins with its origin."""
     lines = []
     file, number = "", 0
     for text in script.read_text().splitlines():
@@ -129,7 +131,7 @@ def check_whole_scripts(folder: Path) -> list[str]:
     """Only a whole script shows that a part's own local hides one of the including file."""
     findings = []
     with tempfile.TemporaryDirectory() as output:
-        subprocess.run(["cmake", f"-DOUTPUT={output}", "-P", folder / "embed.cmake"], check=True)
+        subprocess.run(["cmake", f"-DOUTPUT={output}", "-P", ASSEMBLER], check=True)
         for pattern in ("lua/*.lua", "lua/wrapped/*.lua"):
             for script in Path(output).glob(pattern):
                 findings += luacheck(read_whole(script, folder), *HIDDEN_LOCALS)
@@ -137,9 +139,7 @@ def check_whole_scripts(folder: Path) -> list[str]:
 
 
 def main() -> int:
-    if len(sys.argv) != 2:
-        sys.exit("usage: scripts/check_lua.py FOLDER")
-    folder = Path(sys.argv[1])
+    folder = Path(os.path.relpath(Path(__file__).parent.parent / "lib/scripts"))
     parts = {file.stem: file for file in folder.glob("*/parts/*.lua")}
     findings = []
     for file in folder.rglob("*.lua"):

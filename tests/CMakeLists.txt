@@ -171,7 +171,8 @@ if(TARGET core_test)
   target_compile_definitions(core_test PRIVATE
     HOLDFAST_TRANSCRIPTS="${PROJECT_SOURCE_DIR}/docs/internals/transcripts")
 endif()
-add_test(NAME core_layers COMMAND ${CMAKE_COMMAND} -DLIB=${PROJECT_SOURCE_DIR}/lib
+add_test(NAME core_layers COMMAND ${CMAKE_COMMAND} -DLIB=${PROJECT_SOURCE_DIR}/lib -DNM=${CMAKE_NM}
+  -DBUILD=${PROJECT_BINARY_DIR} "-DOBJECTS=$<TARGET_OBJECTS:holdfast_core>;$<TARGET_OBJECTS:holdfast>"
   -P ${CMAKE_CURRENT_SOURCE_DIR}/core/layers_test.cmake)
 add_test(NAME core_names COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/core/names_test.py ${PROJECT_SOURCE_DIR})
 add_test(NAME fakes_settings COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fakes/settings_test.py ${PROJECT_SOURCE_DIR})

@@ -33,6 +33,15 @@
 
 namespace holdfast::core {
 
+// This is RETURN_IF_ERROR for a function with a callback. Passes `status` to `done` unless it is
+// OK, and returns whether it did.
+template <class Done>
+bool CompleteIfError(const absl::Status& status, Done& done) {
+  if (status.ok()) return false;
+  done(status);
+  return true;
+}
+
 // Return `status` with another code, and another message. Its payloads stay.
 absl::Status Reworded(const absl::Status& status, absl::StatusCode code,
                       const std::string& message);

@@ -12,7 +12,6 @@
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/sync/cache.h"
 #include "net/callback_calls.h"
-#include "net/fork.h"
 #include "net/io_thread.h"
 
 namespace holdfast {

@@ -9,8 +9,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "base/remedies.h"
-#include "base/status.h"
 #include "base/text.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"

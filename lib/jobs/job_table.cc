@@ -10,7 +10,6 @@
 #include "jobs/core/scheduler_heartbeat.h"
 #include "jobs/job_stats.h"
 #include "jobs/scheduler_io.h"
-#include "lock/core/failure.h"
 #include "lock/core/limits.h"
 
 namespace holdfast::detail {

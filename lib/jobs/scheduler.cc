@@ -156,11 +156,8 @@ std::vector<JobStats> CoScheduler::GetStats() const { return parts_.jobs->GetSta
 void CoScheduler::StartRun(const Parts& parts, const std::stop_token& stop,
                            const std::stop_token& cancelled,
                            detail::Completion<absl::Status> done) {
-  if (absl::Status status = detail::ClientAccess::StateOf(parts.client).CheckProcess();
-      !status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  const detail::ClientState& client = detail::ClientAccess::StateOf(parts.client);
+  if (core::CompleteIfError(client.CheckProcess(), done)) return;
   auto ticket = parts.jobs->BeginRun();
   if (!ticket.ok()) {
     done(ticket.status());

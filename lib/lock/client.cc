@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/status.h"
-#include "base/text.h"
 #include "holdfast/detail/recycled.h"
 #include "lock/client_state.h"
 #include "lock/connector.h"
@@ -161,10 +160,7 @@ void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOpt
   }
   if (status.ok()) status = handle_->state().CheckProcess();
   if (status.ok() && client.read_only) status = state().CheckWritable();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   const auto group = handle_->state().GroupOf(names.list());
   if (!group.ok()) {
     done(group.status());
@@ -199,10 +195,7 @@ void Client::StartExtendByToken(
   absl::StatusOr<int> group = state().GroupForToken(names.list(), token);
   absl::Status status = group.status();
   if (status.ok()) status = core::CheckTtl(ttl, options.max_ttl, options.setting_style);
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   state().Run(*group, [&client = state(), group = *group, names = std::move(names),
                        token = std::move(token), ttl,
                        done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
@@ -229,10 +222,7 @@ void Client::StartResize(std::string name, int max_holders,
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = core::CheckPermits(max_holders);
   if (status.ok()) status = handle_->state().CheckWritable();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   const int group = handle_->state().GroupOf(name);
   handle_->state().Run(group, [name = std::move(name), max_holders, done = std::move(done)](
                                   core::Engine& engine, core::TimePoint now) mutable {
@@ -242,38 +232,26 @@ void Client::StartResize(std::string name, int max_holders,
 
 void Client::StartNodes(detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const {
   absl::Status status = handle_->state().CheckOpen();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   handle_->state().AfterStartup(std::move(done));
 }
 
 void Client::StartProbe(detail::Completion<absl::StatusOr<std::vector<NodeVote>>> done) const {
   absl::Status status = handle_->state().CheckWritable();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   handle_->state().Probe(std::move(done));
 }
 
 void Client::StartGetStats(detail::Completion<absl::StatusOr<Stats>> done) const {
   absl::Status status = handle_->state().CheckProcess();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   handle_->state().GetStats(std::move(done));
 }
 
 void Client::StartReconfigure(
     detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const {
   absl::Status status = handle_->state().CheckWritable();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   handle_->state().Reconfigure(std::move(done));
 }
 

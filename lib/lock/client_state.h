@@ -29,7 +29,6 @@
 #include "lock/voters.h"
 #include "net/async.h"
 #include "net/boot_timer.h"
-#include "net/clock.h"
 #include "net/loss_watch.h"
 #include "net/poll_set.h"
 #include "net/tls.h"

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "holdfast/detail/client_access.h"
 #include "lock/connector.h"
@@ -285,10 +286,7 @@ void Lock::StartExtend(Parts lock, std::chrono::milliseconds ttl,
   if (status.ok() && state.ended()) {
     status = LostFailure(state.name(), "it was released or detached before");
   }
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   lock.state->RunInEngine(
       [lock, ttl, done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
         engine.Extend(lock.state->id(), ttl, std::move(done), now);
@@ -297,20 +295,12 @@ void Lock::StartExtend(Parts lock, std::chrono::milliseconds ttl,
 
 void Lock::StartDowngrade(Parts lock, detail::Completion<absl::Status> done) {
   detail::LockState& state = *lock.state;
-  absl::Status status = state.client().CheckProcess();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(state.client().CheckProcess(), done)) return;
   if (state.ended()) {
     done(LostFailure(state.name(), "it was released or detached before"));
     return;
   }
-  status = state.BecomeReader();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(state.BecomeReader(), done)) return;
   state.RunInEngine(
       [lock, done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
         engine.Downgrade(lock.state->id(), std::move(done), now);
@@ -319,11 +309,7 @@ void Lock::StartDowngrade(Parts lock, detail::Completion<absl::Status> done) {
 
 void Lock::StartEnd(Parts lock, detail::LockEnd end, detail::Completion<absl::Status> done) {
   detail::LockState& state = *lock.state;
-  absl::Status status = state.client().CheckProcess();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(state.client().CheckProcess(), done)) return;
   const bool is_first_to_give_up = state.GiveUp();
   if (!is_first_to_give_up) {
     done(LostFailure(state.name(), "it was released or detached before"));

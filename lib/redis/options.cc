@@ -1,6 +1,5 @@
 
 #include "base/backoff.h"
-#include "base/time.h"
 #include "holdfast/redis_options.h"
 #include "net/clock.h"
 

@@ -6,7 +6,6 @@
 #include "base/status.h"
 #include "net/call_scope.h"
 #include "redis/call.h"
-#include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
 #include "redis/core/resp.h"
 #include "redis/state.h"

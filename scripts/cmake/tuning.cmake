@@ -6,7 +6,7 @@
 # Only code that runs for every call is optimized for speed (-O2, -O3). The rest is optimized for size (-Os).
 add_unit(holdfast_core lock_engine 3
   lock/core/engine/ lock/core/nodes/ lock/core/key_set lock/core/names lock/core/share metrics/histogram)
-add_unit(holdfast_core lock_admission s lock/core/)
+add_unit(holdfast_core lock_admission s lock/core/ scripts.cc)
 add_unit(holdfast_core jobs_core s jobs/core/)
 add_unit(holdfast_core prometheus s metrics/)
 add_unit(holdfast_core resp 3 base/ "redis/core/(pipeline|reply|resp|script_call|slots)")

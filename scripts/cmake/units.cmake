@@ -22,7 +22,8 @@ function(compile_in_units target)
 endfunction()
 
 # add_unit(TARGET NAME LEVEL PATTERN...): the unit NAME takes those sources of the target that have no unit yet, and
-# whose paths in lib/ begin with one of these regular expressions. A release build compiles it with -OLEVEL.
+# whose paths in lib/ or in the build folder begin with one of these regular expressions. A release build compiles
+# the unit with -OLEVEL.
 function(add_unit target name level)
   get_target_property(sources ${target} SOURCES_WITHOUT_UNIT)
   if(sources STREQUAL "sources-NOTFOUND")
@@ -32,8 +33,9 @@ function(add_unit target name level)
   set(others "")
   set(members "")
   foreach(source IN LISTS sources)
-    string(REPLACE "${PROJECT_SOURCE_DIR}/lib/" "lib/" path "${source}")
-    if(path MATCHES "^lib/(${pattern})")
+    string(REPLACE "${PROJECT_SOURCE_DIR}/lib/" "" path "${source}")
+    string(REPLACE "${PROJECT_BINARY_DIR}/" "" path "${path}")
+    if(path MATCHES "^(${pattern})")
       list(APPEND members "${source}")
     else()
       list(APPEND others "${source}")

@@ -11,7 +11,6 @@
 #include "holdfast/admin.h"
 #include "holdfast/c.h"
 #include "holdfast/nodes.h"
-#include "holdfast/options.h"
 
 namespace holdfast::c {
 

@@ -22,7 +22,7 @@
 #include "cli/common/report.h"
 #include "cli/common/signals.h"
 #include "holdfast/client.h"
-#include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/client_access.h"
 #include "holdfast/observer.h"
 #include "holdfast/options.h"
 #include "lock/core/failure.h"

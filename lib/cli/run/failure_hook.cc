@@ -6,7 +6,6 @@
 
 #include "base/status.h"
 #include "base/time.h"
-#include "cli/common/process.h"
 #include "cli/run/held_run.h"
 #include "cli/run/supervisor.h"
 #include "cli/run/watchdog.h"

@@ -112,10 +112,7 @@ class JobReader final : public JobOperation {
                     [this, &job, state = std::move(state)](auto&&) { ReadOne(job); });
     }
     if (read_count_ < jobs_.size()) return;
-    if (absl::Status status = CheckQuorumAnswered("jobs"); !status.ok()) {
-      done_(std::move(status));
-      return;
-    }
+    if (core::CompleteIfError(CheckQuorumAnswered("jobs"), done_)) return;
     done_(
         JobList{std::move(jobs_), MissingNodes(), heartbeats_.Schedulers(), heartbeats_.is_full()});
   }
@@ -154,10 +151,7 @@ absl::Status UnconfirmedChangeError(const std::string& name, const JobOperation&
 
 void ReadNamedJobs(detail::ClientState& client, std::set<std::string> names,
                    detail::AdminDone<JobList> done) {
-  if (absl::Status status = client.CheckOpen(); !status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(client.CheckOpen(), done)) return;
   const auto reader = std::make_shared<JobReader>(client, /*syncs=*/false, std::move(done));
   reader->Post(/*group=*/0, [&job_reader = *reader, names = std::move(names)](auto&&...) {
     job_reader.Read(names);
@@ -168,16 +162,10 @@ void ReadNamedJobs(detail::ClientState& client, std::set<std::string> names,
 
 void ListJobNames(const Client& client, detail::AdminDone<std::set<std::string>> done) {
   detail::ClientState& state = detail::ClientAccess::StateOf(client);
-  if (absl::Status status = state.CheckOpen(); !status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(state.CheckOpen(), done)) return;
   const auto operation = std::make_shared<JobOperation>(state);
   operation->ScanNames([operation, done = std::move(done)](std::set<std::string> names) mutable {
-    if (absl::Status status = operation->CheckQuorumAnswered("jobs"); !status.ok()) {
-      done(std::move(status));
-      return;
-    }
+    if (core::CompleteIfError(operation->CheckQuorumAnswered("jobs"), done)) return;
     done(std::move(names));
   });
 }
@@ -191,27 +179,18 @@ void ReadJobs(const Client& client, std::set<std::string> names, detail::AdminDo
 namespace holdfast::detail {
 
 void JobCalls::ListJobs(ClientState& client, AdminDone<JobList> done) {
-  if (absl::Status status = client.CheckOpen(); !status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(client.CheckOpen(), done)) return;
   std::make_shared<admin::JobReader>(client, /*syncs=*/false, std::move(done))->ReadAll();
 }
 
 void JobCalls::SyncJobs(ClientState& client, AdminDone<JobList> done) {
-  if (absl::Status status = client.CheckWritable(); !status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(client.CheckWritable(), done)) return;
   std::make_shared<admin::JobReader>(client, /*syncs=*/true, std::move(done))->ReadAll();
 }
 
 void JobCalls::InspectJob(ClientState& client, const std::string& name,
                           AdminDone<JobInspection> done) {
-  if (absl::Status status = core::CheckName(name); !status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(core::CheckName(name), done)) return;
   admin::ReadNamedJobs(
       client, {name}, [done = std::move(done)](absl::StatusOr<JobList> list) mutable {
         if (!list.ok()) {
@@ -280,10 +259,7 @@ void JobCalls::ChangeJob(ClientState& client, const std::string& name, JobChange
     status = absl::InvalidArgumentError("the name of who changes a job must be one line");
   }
   if (status.ok()) status = client.CheckWritable();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   const auto operation = std::make_shared<admin::JobOperation>(client);
   core::ChangeJob(
       operation->SenderFor(name), operation->LockKeyOf(name), change,

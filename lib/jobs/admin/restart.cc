@@ -22,6 +22,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/hash/hash.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "holdfast/client.h"
 #include "jobs/core/job_sync.h"
 #include "lock/admin/leftovers.h"
@@ -172,10 +173,7 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
     detail::ClientState& state = detail::ClientAccess::StateOf(client_);
     detail::AdminDone<core::milliseconds> list_afterwards =
         Then(&RestartChecker::StartListingAfter);
-    if (absl::Status status = state.CheckOpen(); !status.ok()) {
-      list_afterwards(std::move(status));
-      return;
-    }
+    if (core::CompleteIfError(state.CheckOpen(), list_afterwards)) return;
     std::make_shared<RefusalReader>(state, std::move(list_afterwards))->Read(/*group=*/0);
   }
 

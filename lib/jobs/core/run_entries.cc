@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/text.h"
-#include "scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

@@ -345,10 +345,7 @@ void AdminCalls::PrepareBreak(ClientState& client, const std::string& name,
                               AdminDone<BreakPlan> done) {
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = client.CheckOpen();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   std::make_shared<admin::Breaker>(client, name)->MakePlan(std::move(done));
 }
 
@@ -357,10 +354,7 @@ void AdminCalls::Break(ClientState& client, const BreakPlan& plan, AdminDone<Bre
     done(absl::InvalidArgumentError("Break needs a plan from PrepareBreak"));
     return;
   }
-  if (absl::Status status = client.CheckWritable(); !status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(client.CheckWritable(), done)) return;
   std::make_shared<admin::Breaker>(client, plan.targets->name)
       ->Remove(*plan.targets, std::move(done));
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <tuple>
 
+#include "base/status.h"
 #include "holdfast/detail/admin_calls.h"
 #include "lock/admin/lock_verdict.h"
 #include "lock/admin/workers.h"
@@ -123,10 +124,7 @@ namespace holdfast::detail {
 void AdminCalls::Inspect(ClientState& client, const std::string& name, AdminDone<Inspection> done) {
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = client.CheckOpen();
-  if (!status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(status, done)) return;
   core::Query query = admin::InspectQuery(client.options().key_prefix + name);
   query.arguments = {admin::kMaxListedWaiters};
   auto on_result = [&client, name,

@@ -281,10 +281,7 @@ struct LockListing {
 
 void AdminCalls::ListLocks(ClientState& client, const LockCursor& cursor,
                            AdminDone<LockPage> done) {
-  if (absl::Status status = client.CheckOpen(); !status.ok()) {
-    done(std::move(status));
-    return;
-  }
+  if (core::CompleteIfError(client.CheckOpen(), done)) return;
   LockListing& listing = *cursor.listing_;
   if (listing.lister == nullptr) {
     listing.client = client.weak_from_this();

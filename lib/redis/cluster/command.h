@@ -14,7 +14,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/time.h"
-#include "net/clock.h"
 #include "redis/cluster/slot_queue.h"
 #include "redis/cluster/state.h"
 #include "redis/core/cluster/redirect_policy.h"

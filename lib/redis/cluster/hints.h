@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "base/time.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/endpoint.h"
 #include "redis/core/cluster/known_cluster.h"

@@ -138,7 +138,7 @@ Push Subscriptions::ReadMessage(bool pattern, ReplyView push) {
   // The topic is missing if the message was sent before the server read our UNSUBSCRIBE.
   const auto topic = topics.find(pattern ? message.pattern : message.channel);
   if (topic == topics.end()) return message;
-  message.ids.assign_range(topic->second.wanted_by);
+  message.ids.assign(topic->second.wanted_by.begin(), topic->second.wanted_by.end());
   return message;
 }
 
@@ -174,7 +174,7 @@ Push Subscriptions::Refuse(const Question& question, std::string_view error) {
   if (topic == nullptr) return Nothing();
   topic->question = 0;
   Push refused{.kind = Push::Kind::kRefused};
-  refused.ids.assign_range(topic->wanted_by);
+  refused.ids.assign(topic->wanted_by.begin(), topic->wanted_by.end());
   refused.text = error;
   return refused;
 }

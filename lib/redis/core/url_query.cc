@@ -19,7 +19,7 @@ namespace {
 // Whether `word` is one of the words of `list`, which have spaces between them.
 bool IsAmong(std::string_view word, std::string_view list) {
   const auto words = absl::StrSplit(ToAbsl(list), ' ');
-  return std::ranges::contains(words, ToAbsl(word));
+  return std::find(words.begin(), words.end(), ToAbsl(word)) != words.end();
 }
 
 std::optional<bool> SwitchOf(const std::string& value) {

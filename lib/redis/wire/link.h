@@ -14,7 +14,6 @@
 
 #include "base/time.h"
 #include "holdfast/endpoint.h"
-#include "net/clock.h"
 #include "net/dialer.h"
 #include "net/poll_set.h"
 #include "net/system.h"

@@ -1,7 +1,7 @@
 // Writes the sources of lib/ with deliberate faults in them, each behind a condition, and a table
 // of these:
 //   mutate SOURCE_DIRECTORY LUA_DIRECTORY OUTPUT_DIRECTORY NAME.mutant...
-// LUA_DIRECTORY has the whole scripts and parts that lib/scripts/embed.cmake has written.
+// LUA_DIRECTORY has the whole scripts and parts that scripts/cmake/assemble_lua.cmake has written.
 // A mutant is a text: lines that start with "# " say which rule it breaks; then come hunks, each
 // with a line "--- lib/..." that names a file, the lines of it that are replaced behind a '-', and
 // those that replace them behind a '+'. What is replaced are whole statements that nothing behind

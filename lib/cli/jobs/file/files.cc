@@ -15,7 +15,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
-#include "base/text.h"
 #include "cli/common/process.h"
 #include "config/tree.h"
 #include "net/output.h"

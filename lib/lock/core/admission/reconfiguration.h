@@ -5,7 +5,6 @@
 
 #include <vector>
 
-#include "base/time.h"
 #include "lock/core/admission/guard_state.h"
 #include "lock/core/admission/quorum.h"
 

@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
-#include "lock/core/failure.h"
 
 namespace holdfast::core {
 namespace {

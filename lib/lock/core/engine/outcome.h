@@ -10,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "base/time.h"
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
 #include "lock/core/admission/quorum.h"

@@ -1,5 +1,5 @@
-# Assembles the Lua scripts:
-#   cmake -DOUTPUT=FOLDER -P embed.cmake
+# Assembles the Lua scripts of lib/scripts:
+#   cmake -DOUTPUT=FOLDER -P assemble_lua.cmake
 # The script of SUBJECT/some_name.lua is kSomeNameScript. A line `-- include part` stands for SUBJECT/parts/part.lua, of
 # any subject. The files in eviction/ are wrappers, which list scripts in a line `-- Wraps:`. Each of these gets a
 # second version, which is the wrapper with the script in place of the line `-- include WRAPPED_SCRIPT`.
@@ -8,7 +8,7 @@
 # of pieces. FOLDER/lua has each script and part in whole, for readers and for the project's checks. There, each piece
 # begins with its origin, as in `--[[lock/acquire.lua:12]]`, and the line numbers are those that the server reports.
 cmake_minimum_required(VERSION 4.4)
-set(folder ${CMAKE_CURRENT_LIST_DIR})
+cmake_path(SET folder NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../lib/scripts)
 set(piece_count 0)
 
 # Takes the next number N for the piece in the variable `text`. Sets sent_N and readable_N in the caller's parent scope.
@@ -136,7 +136,8 @@ set(sent_0 "return 1 -- holdfast ${all}")
 set(readable_0 "${sent_0}\n")
 define_script(kReceiptScript receipt 0 nullptr)
 
-set(code "// Made by lib/scripts/embed.cmake.\n#include \"scripts/scripts.h\"\n\nnamespace holdfast::core {\n\n")
+set(code "// Made by scripts/cmake/assemble_lua.cmake.\n#include \"scripts/scripts.h\"\n\n")
+string(APPEND code "namespace holdfast::core {\n\n")
 file(STRINGS ${folder}/eviction/parts/new_table.lua line REGEX "^local BUCKETS_OF_NEW_TABLE,")
 string(REGEX MATCH "[0-9]+" buckets "${line}")
 string(APPEND code "const unsigned kBucketsOfNewTable = ${buckets};\n\n")

@@ -4,17 +4,22 @@
 # Each unit costs the compiler several seconds for its headers, which is why there are no more of them.
 #
 # Only code that runs for every call is optimized for speed (-O2, -O3). The rest is optimized for size (-Os).
-add_unit(holdfast_core lock_engine 3
-  lock/core/engine/ lock/core/nodes/ lock/core/key_set lock/core/names lock/core/share metrics/histogram)
-add_unit(holdfast_core lock_admission s lock/core/ scripts.cc)
+set(parts_of_every_call acquirer answers arguments confirmations engine extensions leases outbox outcome permits polling
+  queue_request_limiter releases report requests retries rounds validity wait_queue)
+list(TRANSFORM parts_of_every_call PREPEND lock/core/engine/)
+add_unit(holdfast_core lock_engine 3 ${parts_of_every_call} lock/core/nodes/ lock/core/admission/quorum
+  "lock/core/connections/(node_connection|silence_watch)" lock/core/key_set lock/core/share metrics/histogram)
+add_unit(holdfast_core lock_core s lock/core/ scripts.cc)
 add_unit(holdfast_core jobs_core s jobs/core/)
 add_unit(holdfast_core prometheus s metrics/)
 add_unit(holdfast_core resp 3 base/ "redis/core/(pipeline|reply|resp|script_call|slots)")
 add_unit(holdfast_core redis_core s redis/core/)
 
+add_unit(holdfast connecting s "net/(dialer|openssl|passwords|stderr_log|tls_context)" redis/options
+  "redis/wire/(login|sentinel_locator)" "redis/cluster/(discovery|endpoints|hints|topology_reader)")
+add_unit(holdfast redis 2 net/ redis/)
 add_unit(holdfast lock_admin s lock/admin/)
 add_unit(holdfast lock 2 lock/)
-add_unit(holdfast redis 2 net/ redis/)
 add_unit(holdfast cache 2 cache/)
 add_unit(holdfast jobs s jobs/)
 add_unit(holdfast config s config/)  # Only this unit needs yaml-cpp.
@@ -35,7 +40,7 @@ if(TARGET holdfast_program)
   add_unit(holdfast_program program_jobs g cli/jobs/ cli/run/)
   add_unit(holdfast_program program g cli/)
   target_compile_options(holdfast_program PRIVATE -ffunction-sections -fdata-sections)
-  target_link_options(holdfast_program PRIVATE LINKER:--gc-sections,--as-needed)
+  target_link_options(holdfast_program PRIVATE -Wl,--gc-sections,--as-needed)
 endif()
 
 # gcc takes a tenth less time if it rarely collects its garbage, and then needs up to 3 GB for a unit. Ninja runs two

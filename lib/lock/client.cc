@@ -231,27 +231,23 @@ void Client::StartResize(std::string name, int max_holders,
 }
 
 void Client::StartNodes(detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const {
-  absl::Status status = handle_->state().CheckOpen();
-  if (core::CompleteIfError(status, done)) return;
+  if (core::CompleteIfError(handle_->state().CheckOpen(), done)) return;
   handle_->state().AfterStartup(std::move(done));
 }
 
 void Client::StartProbe(detail::Completion<absl::StatusOr<std::vector<NodeVote>>> done) const {
-  absl::Status status = handle_->state().CheckWritable();
-  if (core::CompleteIfError(status, done)) return;
+  if (core::CompleteIfError(handle_->state().CheckWritable(), done)) return;
   handle_->state().Probe(std::move(done));
 }
 
 void Client::StartGetStats(detail::Completion<absl::StatusOr<Stats>> done) const {
-  absl::Status status = handle_->state().CheckProcess();
-  if (core::CompleteIfError(status, done)) return;
+  if (core::CompleteIfError(handle_->state().CheckProcess(), done)) return;
   handle_->state().GetStats(std::move(done));
 }
 
 void Client::StartReconfigure(
     detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const {
-  absl::Status status = handle_->state().CheckWritable();
-  if (core::CompleteIfError(status, done)) return;
+  if (core::CompleteIfError(handle_->state().CheckWritable(), done)) return;
   handle_->state().Reconfigure(std::move(done));
 }
 

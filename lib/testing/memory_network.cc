@@ -112,8 +112,9 @@ void MemoryNode::Eval(std::string_view sha1, core::Words words, std::int64_t now
   }
   const std::size_t keys = core::ParseNumber<std::size_t>(words[0]).value_or(0);
   if (keys >= words.size()) return AnswerText(ReplyType::kError, "ERR more keys than arguments");
-  lua_.Run({"", script->first, script->second}, words.subspan(1, keys), words.subspan(1 + keys),
-           redis_, now_us, reply_);
+  const std::string_view text = script->second;
+  lua_.Run({.name = "", .sha1 = script->first, .pieces = &text}, words.subspan(1, keys),
+           words.subspan(1 + keys), redis_, now_us, reply_);
 }
 
 std::string_view MemoryNode::Load(std::string_view text) {

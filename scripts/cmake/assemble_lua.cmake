@@ -8,10 +8,13 @@
 # of pieces. FOLDER/lua has each script and part in whole, for readers and for the project's checks. There, each piece
 # begins with its origin, as in `--[[lock/acquire.lua:12]]`, and the line numbers are those that the server reports.
 cmake_minimum_required(VERSION 4.4)
+if(NOT OUTPUT)
+  message(FATAL_ERROR "pass the folder for the results as -DOUTPUT=FOLDER")
+endif()
 cmake_path(SET folder NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../lib/scripts)
 set(piece_count 0)
 
-# Takes the next number N for the piece in the variable `text`. Sets sent_N and readable_N in the caller's parent scope.
+# Gives the piece in the variable `text` the next number N, and sets the global variables sent_N and readable_N.
 macro(add_piece origin text)
   math(EXPR piece_count "${piece_count} + 1")
   # Comment lines and indentation would double what a client sends to load a script. The line numbers stay.
@@ -84,7 +87,11 @@ function(define_script variable name items wrapped)
   return(PROPAGATE all definitions)
 endfunction()
 
-file(REMOVE_RECURSE ${OUTPUT}/lua)
+# A script that has been renamed or removed must not stay behind.
+file(GLOB old_files ${OUTPUT}/lua/*.lua ${OUTPUT}/lua/parts/*.lua ${OUTPUT}/lua/wrapped/*.lua)
+if(old_files)
+  file(REMOVE ${old_files})
+endif()
 file(GLOB parts RELATIVE ${folder} ${folder}/*/parts/*.lua)
 file(GLOB wrappers RELATIVE ${folder} ${folder}/eviction/*.lua)
 file(GLOB scripts RELATIVE ${folder} ${folder}/*/*.lua)

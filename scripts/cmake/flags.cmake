@@ -1,6 +1,7 @@
 # holdfast_flags: the warnings and sanitizers of every target of this project, and of none of its users.
 add_library(holdfast_flags INTERFACE)
-if(PROJECT_IS_TOP_LEVEL)
+# Warnings cost a twentieth of the compiler's time, which those who only install Holdfast need not spend.
+if(PROJECT_IS_TOP_LEVEL AND (HOLDFAST_DEVELOPER OR NOT CMAKE_BUILD_TYPE STREQUAL "Release"))
   target_compile_options(holdfast_flags INTERFACE -Wall -Wextra -Wpedantic
     $<$<BOOL:${HOLDFAST_DEVELOPER}>:-Werror>)
 endif()

@@ -37,7 +37,6 @@ target_compile_options(holdfast_core PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=la
 
 if(TARGET holdfast_program)
   # The program waits more than it computes. With -Og, it is smaller than with -O1, and compiles as fast as with -O0.
-  add_unit(holdfast_program program_jobs g cli/jobs/ cli/run/)
   add_unit(holdfast_program program g cli/)
   target_compile_options(holdfast_program PRIVATE -ffunction-sections -fdata-sections)
   target_link_options(holdfast_program PRIVATE -Wl,--gc-sections,--as-needed)

@@ -142,10 +142,9 @@ endforeach()
 
 # Sets `result` to the folders of lib/ whose sources the object was compiled from.
 function(folders_of_object result object)
-  string(REGEX MATCH "\\.dir/(.*)\\.o$" sources "${object}")
-  set(sources ${CMAKE_MATCH_1})
-  if(sources MATCHES "^Unity/")
-    file(STRINGS ${BUILD}/${sources} sources)
+  string(REGEX REPLACE "\\.o$" "" sources "${object}")
+  if(sources MATCHES "/(Unity/[^/]*)$")
+    file(STRINGS ${BUILD}/${CMAKE_MATCH_1} sources)
   endif()
   list(TRANSFORM sources REPLACE "^(.*/)?scripts\\.cc\"?$" "lib/scripts/scripts.cc")
   list(TRANSFORM sources REPLACE "^(.*/)?lib/(.*)/[^/]*$" "\\2")
@@ -162,6 +161,7 @@ function(symbols_of_object result object types)
 endfunction()
 
 # A public header may be included everywhere, so only the symbols show that a folder calls a higher one through it.
+# The folders of one unit count as one. With HOLDFAST_UNITS=OFF, each source is checked alone.
 foreach(object IN LISTS OBJECTS)
   folders_of_object(folders ${object})
   symbols_of_object(symbols ${object} TDBR)

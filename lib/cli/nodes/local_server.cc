@@ -92,10 +92,7 @@ class DaemonSpawn {
 
   // Returns an errno, which is ENOENT if there is no such program.
   int Run(std::vector<std::string> arguments, pid_t& pid) const {
-    std::vector<char*> pointers;
-    pointers.reserve(arguments.size() + 1);
-    for (std::string& argument : arguments) pointers.push_back(argument.data());
-    pointers.push_back(nullptr);
+    const std::vector<char*> pointers = PointersTo(arguments);
     return posix_spawnp(&pid, pointers[0], &files_, &attributes_, pointers.data(), environ);
   }
 

@@ -62,10 +62,10 @@ local function argument(name)
 end
 
 -- Points in time are Unix ms. A value that does not apply is '', which tonumber() turns into nil.
-local run_id = argument('run_id')  -- The server's, with the suffix ":offset" if it was promoted from a replica.
+local run_id = argument('run_id')  -- The server's run_id, followed by ":offset" if it is a promoted replica.
 local fingerprint = argument('fingerprint')  -- Describes the client's configuration.
 local max_ttl_ms = tonumber(argument('max_ttl_ms'))  -- Its longest lease, and so the usual length of a quarantine.
-local uptime_s = tonumber(argument('uptime_s'))  -- The server's, or 0 if its data may be younger.
+local uptime_s = tonumber(argument('uptime_s'))  -- The server's uptime, or 0 if its data may be younger.
 -- The client trusts a server that persists each write to keep its locks over a restart.
 local trusts_disk = argument('trusts_disk') == '1'
 local is_declared_new = argument('is_declared_new') == '1'  -- The user says that this node has never had a lock.
@@ -80,7 +80,7 @@ local other_leases_ms = tonumber(argument('other_leases_ms'))
 -- How long this server may go on accepting writes after a failover has replaced it. It is 0 for a seat, a cluster hash
 -- slot that votes like a server, because max_ttl_ms then includes that time.
 local overlap_ms = tonumber(argument('overlap_ms')) or 0
-local is_overlap_exact = argument('is_overlap_exact') == '1'  -- It was just read from the server's configuration.
+local is_overlap_exact = argument('is_overlap_exact') == '1'  -- overlap_ms was just read from the server.
 local io_threads = argument('io_threads')  -- Only for Redis 8 or later: '1' with I/O threads, and '0' without.
 -- The client takes no locks. So write nothing to a node that is not set up, unless it is declared new, and begin no
 -- quarantine that other settings could shorten.

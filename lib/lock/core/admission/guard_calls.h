@@ -19,6 +19,7 @@
 
 namespace holdfast::core {
 
+// Returns kUnknown for a word that this version does not know.
 QuarantineCause ParseQuarantineCause(ReplyView field);
 // Whether a STATE answer of admit.lua or open.lua has all required fields, and a valid counter.
 bool IsValidStateAnswer(ReplyView answer);

@@ -173,7 +173,7 @@ enum class WatchState {
   kRefuses,    // The master may have been replaced, or cannot be checked.
 };
 
-// Why a connected node must not vote. The handshake shows all reasons but the first.
+// Why a connected node must not vote. The handshake shows all but kOtherConfiguration.
 enum class GuardRefusal {
   kNone,
   kOtherConfiguration,  // The node or its cluster stores another configuration.
@@ -286,7 +286,7 @@ struct GuardAnswer {
   // The answer describes what a client that takes locks would have stored. So a quarantine exists
   // only for this client, which is read-only.
   bool is_unstored = false;
-  // The last answer EMPTY has said that an operator has ordered a quarantine.
+  // The latest EMPTY answer said that an operator has ordered a quarantine.
   bool is_forced_while_empty = false;
   std::vector<std::string> other_prefixes;  // The key prefixes that other clients use.
 };

@@ -65,6 +65,7 @@ inline bool CreatesKeys(const Round& round) {
 }
 
 // Returns the script for the round's request, which depends on the current state of its lease.
+// Only requests whose encoders have the same address are joined.
 const ScriptEncoder& ScriptEncoderOf(const Round& round);
 
 inline const Script& ScriptToSend(const ScriptEncoder& encoder, const Round& round) {

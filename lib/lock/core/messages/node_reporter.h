@@ -45,7 +45,7 @@ class NodeReporter {
   // Warns the observer, once, if other clients use other key prefixes on the node.
   void WarnAboutPrefixes(int node);
 
-  // NodeTable has the same three functions, and explains them.
+  // See the functions of the same names in node_table.h.
   NodeProblem ProblemOf(int node, TimePoint now, bool heeds_risks = true) const;
   std::vector<NodeStatus> Statuses(TimePoint now, bool heeds_risks) const;
   void FillNodeStats(Stats& stats, TimePoint now) const;

@@ -31,10 +31,6 @@ foreach(target holdfast_core holdfast)
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
 endforeach()
 
-# Without this, gcc inlines less in a unit than in its sources alone. With -O3 it saves callers some 3 % of their
-# processor time.
-target_compile_options(holdfast_core PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=large-unit-insns=200000>)
-
 if(TARGET holdfast_program)
   # The program waits more than it computes. With -Og, it is smaller than with -O1, and compiles as fast as with -O0.
   add_unit(holdfast_program program g cli/)

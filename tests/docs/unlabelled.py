@@ -29,7 +29,9 @@ def compare_command(world: World, block: Block) -> None:
     """The block has the words that a client sends, with <names> for those that change."""
     shown = re.findall(r"<[^>]*>|\S+", block.text)
     script = re.findall(r"<sha1 of (\w+\.lua)>", block.text)[0]
-    shown[1] = (world.build / "lua" / script).read_text().split()[-1]  # The file ends with its hash.
+    shown[1] = (
+        (world.build / "lua" / script).read_text().split()[-1]
+    )  # The file ends with its hash.
     lock = next(word.removeprefix("lock:") for word in shown if word.startswith("lock:"))
     nodes = ",".join(f"redis://{host}" for host in NODES)
     sent: list[list[str]] = []

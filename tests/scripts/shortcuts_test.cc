@@ -303,7 +303,8 @@ class Callers {
     for (std::size_t i = 1; i < call.keys.size(); i += 2) {
       const std::string hash(net::Sha1Hex(are_keys_changed ? "other" : "", call.keys[i]).data(), 7);
       hashes += hash;
-      call.arguments.push_back(absl::StrCat("l", std::stoi(hash, nullptr, 16) % kBucketsOfNewTable));
+      call.arguments.push_back(
+          absl::StrCat("l", std::stoi(hash, nullptr, 16) % kBucketsOfNewTable));
     }
     call.arguments.push_back(hashes);
   }

@@ -184,9 +184,8 @@ def words_in(code: str) -> list[str]:
 def all_lists() -> dict[str, list[str]]:
     foreign = source("config/foreign_formats.cc")
     shared = source("config/servers.cc") + source("config/sentinels.cc")
-    warnings = source("lock/core/connections/server_info.h") + source(
-        "lock/core/connections/server_info.cc"
-    )
+    server_info = "lock/core/connections/server_info"
+    warnings = source(f"{server_info}.h") + source(f"{server_info}.cc")
     in_all_files = [entry.key for entry in entries_of_table() if "kAllFiles" in entry.code]
     return {
         "UNCHECKED_KEYS": [key for key, rule in all_rules().items() if rule == UNCHECKED],

@@ -266,7 +266,8 @@ TEST_F(HeartbeatScriptTest, RewritesIfAServerThatCannotBeAskedRefusesSetRange) {
   const std::string text = absl::StrCat("local redis = {call = redis.call, pcall = redis.pcall}\n",
                                         core::kHeartbeatScript.Text());
   ASSERT_EQ(server_.Command({"ACL", "SETUSER", "default", "-setrange"}), "OK");
-  for (const char* id : {"a", "b", "a"}) BeatWith({"on Redis 6", "", text}, id, "host");
+  const std::string_view piece = text;
+  for (const char* id : {"a", "b", "a"}) BeatWith({"on Redis 6", "", &piece}, id, "host");
   EXPECT_THAT(Ids(), ElementsAre("a", "b"));
 }
 

@@ -167,7 +167,7 @@ class Callers {
     }
     for (int holders = random_.Chance(50) ? random_.Below(36) : 0; holders > 0; --holders) {
       const Call call = AcquirePermit();
-      server_.Run((has_shadows_ ? call.script->wrapped : call.script)->text, call.keys,
+      server_.Run((has_shadows_ ? call.script->wrapped : call.script)->Text(), call.keys,
                   call.arguments);
     }
   }
@@ -304,7 +304,7 @@ class Callers {
       const std::string hash(net::Sha1Hex(are_keys_changed ? "other" : "", call.keys[i]).data(), 7);
       hashes += hash;
       call.arguments.push_back(
-          absl::StrCat("l", std::stoi(hash, nullptr, 16) % kBucketsOfNewTable));
+          absl::StrCat("l", std::stoi(hash, nullptr, 16) % core::kBucketsOfNewTable));
     }
     call.arguments.push_back(hashes);
   }
@@ -414,8 +414,10 @@ std::string FindDifference(const Shortcut& shortcut, bool with_mistake, std::uin
   constexpr int kCallsUntilReset = 60;
   FrozenServer server(kListeningClients);
   Callers callers(server, seed, shortcut);
-  const Script& script = shortcut.is_in_wrapper ? *shortcut.script->wrapped : *shortcut.script;
-  const std::string intact = script.Text();
+  const auto text_of = [&](const Script& script) {
+    return shortcut.is_in_wrapper ? script.wrapped->Text() : script.Text();
+  };
+  const std::string intact = text_of(*shortcut.script);
   const std::string with_shortcut = with_mistake ? Edited(intact, shortcut.mistake) : intact;
   std::string general = intact;
   for (const Shortcut& each : kShortcuts) {

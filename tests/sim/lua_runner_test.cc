@@ -5,7 +5,7 @@ namespace holdfast::core::lua_runner_test {
 namespace {
 
 // KEYS are {'h'}, a hash with the field f; ARGV are {'1', 'two'}.
-const char* const kScripts[] = {
+constexpr std::string_view kScripts[] = {
     "return",
     "return {1, 2.9, -2.9, nil, 4}",
     "return {{1, {2}}, false, true, 'a', string.rep}",
@@ -71,9 +71,9 @@ TEST(LuaRunnerTest, ConvertsValuesAndErrorsAsRedisDoes) {
   twins.Command({"HSET", "h", "f", "v"});
   std::deque<std::string> sha1s;  // The model keeps views of them, and the scripts.
   std::deque<Script> scripts;
-  for (const char* text : kScripts) {
-    sha1s.push_back(twins.Sha1Of(text));
-    scripts.push_back({"test", sha1s.back(), text});
+  for (const std::string_view& text : kScripts) {
+    sha1s.push_back(twins.Sha1Of(std::string(text)));
+    scripts.push_back({"test", sha1s.back(), &text});
     twins.Eval(scripts.back(), {"h"}, {"1", "two"});
     twins.Compare();
   }
@@ -85,8 +85,9 @@ TEST(LuaRunnerTest, RefusedTextIsAnErrorEachTime) {
   LuaRunner lua;
   RedisModel redis(1);
   Reply reply;
+  const std::string_view text = "return 1 +";
   for (int i = 0; i < 2; ++i) {
-    lua.Run({"test", "sha1", "return 1 +"}, {}, {}, redis, 0, reply);
+    lua.Run({"test", "sha1", &text}, {}, {}, redis, 0, reply);
     EXPECT_THAT(Show(reply.root()), ::testing::StartsWith("-ERR Error compiling script"));
   }
 }

@@ -190,11 +190,11 @@ void AddUses(const std::filesystem::path& path, const std::string& script_name, 
 
 LineUses FindUses(const std::filesystem::path& lua) {
   LineUses uses;
-  for (const std::filesystem::path path : std::filesystem::directory_iterator(lua)) {
-    if (path.extension() == ".lua") AddUses(path, path.stem(), uses);
+  for (const auto& file : std::filesystem::directory_iterator(lua)) {
+    if (file.is_regular_file()) AddUses(file, file.path().stem(), uses);
   }
-  for (const std::filesystem::path path : std::filesystem::directory_iterator(lua / "wrapped")) {
-    AddUses(path, "wrapped " + path.stem().string(), uses);
+  for (const auto& file : std::filesystem::directory_iterator(lua / "wrapped")) {
+    AddUses(file, "wrapped " + file.path().stem().string(), uses);
   }
   return uses;
 }
@@ -264,8 +264,9 @@ std::string Table(const std::vector<Mutant>& mutants, const std::filesystem::pat
 }  // namespace
 
 int main(int count, char** words) {
-  if (count < 5)
+  if (count < 5) {
     Fail("usage: mutate SOURCE_DIRECTORY LUA_DIRECTORY OUTPUT_DIRECTORY NAME.mutant...");
+  }
   std::vector<Mutant> mutants;
   for (int i = 4; i < count; ++i) mutants.push_back(ReadMutant(words[i]));
   std::ranges::sort(mutants, {}, &Mutant::name);

@@ -443,8 +443,9 @@ void Acquirer::Requeue(Acquisition& call, TimePoint now) {
   }
   rounds_.CastMissingVotes(old, now);
   const Failure::Kind kind = FailureKindOf(old.votes);
-  if (!LacksAnswers(kind) || call.attempts == 1)
+  if (!LacksAnswers(kind) || call.attempts == 1) {
     Retries::SaveFailure(call, old, NextAction::Fail(kind));
+  }
   // If the new attempt cannot queue, it sets no timer, and the old timer would cut it short.
   context_.ClearTimer(Timer::kAcquisition, call.number);
   StartAttempt(call, now);

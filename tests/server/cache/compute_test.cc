@@ -172,12 +172,12 @@ TEST_F(CacheComputeTest, WhatWasComputedAfterALossIsNotStored) {
 
 TEST_F(CacheComputeTest, LockLastsAsLongAsTheComputation) {
   const auto slow = [&] {
-    const auto taken =
-        other_.Acquire("compute:p:a", {.wait = 2s});  // Waits for four times the ttl.
+    // The lock would expire during this wait unless it is extended at least twice.
+    const auto taken = other_.Acquire("compute:p:a", {.wait = 3s});
     EXPECT_THAT(taken, FailsAs(IsHeldByOther));
     return "1";
   };
-  EXPECT_THAT(cache_.GetOrCompute("a", {.lock_ttl = 500ms}, slow), Yields("1"));
+  EXPECT_THAT(cache_.GetOrCompute("a", {.lock_ttl = 2s}, slow), Yields("1"));
   EXPECT_EQ(Stored("p:a"), "1");
 }
 

@@ -131,6 +131,9 @@ class SeveralNamesFencingTest : public ::testing::TestWithParam<Setting> {
   SeveralNamesFencingTest() {
     for (const auto& node : nodes_) {
       node->Command({"SET", "holdfast:fence:lock:b", std::to_string(counter_of_b_)});
+      // A node that lacks a script may miss a grant, and its counters would then differ.
+      node->Command({"SCRIPT", "LOAD", core::kShareAcquireScript.Text()});
+      node->Command({"SCRIPT", "LOAD", core::kShareReleaseScript.Text()});
       if (GetParam().may_evict) {
         node->Command({"CONFIG", "SET", "maxmemory", "100mb"});
         node->Command({"CONFIG", "SET", "maxmemory-policy", "volatile-lru"});

@@ -50,9 +50,10 @@ TEST_F(AddedJobsTest, TheDefaultTtlIsLoweredToMaxTtl) {
 TEST_F(AddedJobsTest, ARunningSchedulerFollowsAnUpdateOfTheZone) {
   const BlockingClient client = NewClient(nodes_);
   const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-  // Lets the clocks of the zone show noon at `time`.
-  const auto install = [this](std::chrono::sys_seconds time) {
-    zones_.Install("City", 12h - time.time_since_epoch() % 24h);
+  // Lets the clocks of the zone show noon at `time`. Both offsets count from the same midnight,
+  // because they would otherwise be a day apart in the last hour of a day.
+  const auto install = [this, now](std::chrono::sys_seconds time) {
+    zones_.Install("City", 12h - (time - std::chrono::floor<std::chrono::days>(now)));
   };
   install(now + 1h);
   std::atomic<bool> is_registered = false;

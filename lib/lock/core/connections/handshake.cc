@@ -138,7 +138,8 @@ void Handshake::AskForScripts(Pipeline& pipeline) const {
 
 Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline) {
   if (state_ != State::kUnderWay) return state_;
-  if (reply.is_error() && !IsOptionalStep(tag)) {
+  // A server that is still loading its data has answered INFO with values that will not last.
+  if (reply.is_error() && (!IsOptionalStep(tag) || reply.text().starts_with("LOADING"))) {
     // Later errors may only be consequences of the first one.
     if (!first_error_) first_error_ = ProblemOfStep(tag, reply.text());
     if (!MayBeSentinel(tag, reply.text())) Fail(*first_error_);

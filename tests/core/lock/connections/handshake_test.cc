@@ -145,6 +145,14 @@ TEST_F(HandshakeTest, FailsIfTheServerReturnsAWrongHash) {
   EXPECT_EQ(handshake_.problem().cause, NodeCause::kNotRedis);
 }
 
+TEST_F(HandshakeTest, FailsIfTheServerIsStillLoadingItsData) {
+  Start();
+  Receive(kTime);
+  ReceiveInfo();
+  EXPECT_EQ(ReceiveReceipt("-LOADING Redis is loading the dataset in memory\r\n"), State::kFailed);
+  EXPECT_EQ(handshake_.problem().vote, Vote::kError);
+}
+
 TEST_F(HandshakeTest, FailsIfALoadIsRefused) {
   Start();
   Receive(kTime);

@@ -56,6 +56,18 @@ struct WatchedReplicas {
   int heard = 0;
 };
 
+// Whether a client watches a master's replicas (see WatchedReplicas). All values but kOn give the
+// reason why it does not.
+enum class WatchMode : std::uint8_t {
+  kOn,
+  kSeveralShards,     // The server's cluster has other masters, which stop it if it is cut off.
+  kHiddenReplicas,    // INFO does not show the server's replicas to Lua scripts.
+  kShortNodeTimeout,  // The cluster's `cluster-node-timeout` is below 3 s.
+  kReadOnly,          // The client takes no locks.
+  kTrustedFailover,   // `ClientOptions::trust_failover` is set, and has an effect on this server.
+  kAcknowledged,      // `ClientOptions::acknowledged_warnings` has "lost-replicas".
+};
+
 // A server's eviction settings, as they were when the client connected
 // (docs/advanced/maintenance.md, Eviction).
 struct NodeMemory {
@@ -157,6 +169,10 @@ struct NodeStatus {
   // The other IP addresses of the server's host name that the client could not check for a second
   // master (docs/advanced/servers.md, Host names), each followed by the reason in parentheses.
   std::vector<std::string> unchecked_addresses = {};
+
+  // Whether this client watches the server's replicas, and if not, why. It is nullopt while the
+  // server is not connected.
+  std::optional<WatchMode> replica_watch = {};
 };
 
 // What one server stores for a lock, as part of an Inspection.

@@ -20,7 +20,8 @@ namespace holdfast {
 // A master and its replicas, which the client finds through their Sentinels. The client connects to
 // the master that a majority of `sentinels` reports. It asks them again every 2 s, and so follows a
 // failover. Redis replicates asynchronously, so a failover can lose recent writes, including locks.
-// For the server settings that locks need, see docs/advanced/servers.md, Sentinel.
+// A lock client stops using a master that no majority of the Sentinels has reported for 6 s, and so
+// needs no particular settings on the servers (docs/advanced/servers.md, Sentinel).
 struct SentinelGroup {
   // The master's name as given to `sentinel monitor`, in 1 to 256 printable ASCII characters
   // without spaces.

@@ -15,8 +15,6 @@ namespace {
 using NodeStatuses = std::vector<NodeStatus>;
 
 constexpr std::chrono::milliseconds kPausePollInterval{20};
-// After its pause, a node needs a few more requests before it grants locks.
-constexpr std::chrono::seconds kLongestOpening{2};
 
 bool PausesBriefly(const NodeStatus& node) {
   const std::chrono::milliseconds left = node.votes_in.value_or(std::chrono::milliseconds(0));

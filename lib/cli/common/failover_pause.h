@@ -3,12 +3,16 @@
 #ifndef HOLDFAST_CLI_COMMON_FAILOVER_PAUSE_H_
 #define HOLDFAST_CLI_COMMON_FAILOVER_PAUSE_H_
 
+#include <chrono>
 #include <functional>
 
 #include "cli/common/context.h"
 #include "holdfast/sync/client.h"
 
 namespace holdfast::cli {
+
+// After its pause or quarantine, a node needs a few more requests before it grants locks.
+inline constexpr std::chrono::seconds kLongestOpening{2};
 
 // Both wait for the client's first connections, and then for each node whose pause ends within
 // 2 s. They report nothing, because the command's next request meets any problem that remains.

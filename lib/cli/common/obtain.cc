@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -43,6 +44,7 @@ constexpr std::chrono::seconds kPatience{1};
 constexpr std::chrono::seconds kExplainAgain{5};
 // Even a free lock with --keep-for can take two more seconds, to reach all nodes (K7).
 constexpr std::chrono::seconds kPatienceForKeeping{2};
+constexpr std::chrono::milliseconds kRestartPollInterval{100};
 constexpr char kMayWaitForItself[] =
     "\n    This command was started under the same lock, so it may be waiting for itself.";
 
@@ -93,10 +95,10 @@ bool IsRefused(const absl::Status& attempt) {
 }
 
 // Returns false if the call may have left a kept lock, which a further call's result would hide.
-bool IsRefusedByFailoverPause(const absl::Status& status) {
+bool IsRefusedFor(NodeCause cause, const absl::Status& status) {
   const Failure failure = GetFailure(status).value_or(Failure());
   if (!IsNoQuorum(status) || failure.may_stay_taken) return false;
-  return std::ranges::contains(failure.votes, NodeCause::kTrustedFailover, &NodeVote::cause);
+  return std::ranges::contains(failure.votes, cause, &NodeVote::cause);
 }
 
 // Returns why the lock is not granted. `attempt` is the error of the last attempt. `way_out`
@@ -311,9 +313,8 @@ Obtained AwaitAttempt(CommandContext& context, const Names& names,
 Obtained TryAcrossFailoverPause(CommandContext& context, AcquireOptions options,
                                 const std::function<Obtained(const AcquireOptions&)>& try_with) {
   Obtained first = try_with(options);
-  if (options.firing || first.signal != 0 || !IsRefusedByFailoverPause(first.lock.status())) {
-    return first;
-  }
+  if (options.firing || first.signal != 0) return first;
+  if (!IsRefusedFor(NodeCause::kTrustedFailover, first.lock.status())) return first;
   context.signals().OnSignal([&first](int signal) { first.signal = signal; });
   AwaitFailoverPause(context, [&first] { return first.signal != 0; });
   context.signals().OnSignal(nullptr);
@@ -368,6 +369,28 @@ Obtained TakeOverInteractive(CommandContext& context, const Names& names, const 
   PrintStderr(absl::StrCat("waiting for ", Printable(NamesText(names.list())), ": ", Brief(refusal),
                            is_endless ? kHowToLimitWait : "", is_nested ? kMayWaitForItself : ""));
   return take_over_within(WithRestOfWait(options, start).wait);
+}
+
+Obtained TryAcrossRestart(CommandContext& context, const Names& names, const WaitOptions& options,
+                          const std::function<Obtained()>& try_once) {
+  Obtained obtained = try_once();
+  if (options.wait || obtained.signal != 0) return obtained;
+  if (!IsRefusedFor(NodeCause::kRestarted, obtained.lock.status())) return obtained;
+  if (!options.is_silent()) {
+    PrintStderr(absl::StrCat("waiting for ", Printable(NamesText(names.list())), ": ",
+                             WaitingText(*GetFailure(obtained.lock.status()), "")));
+  }
+  // A server that restarts again and again must not hold the command for ever.
+  const auto deadline = std::chrono::steady_clock::now() + context.max_ttl() + kLongestOpening;
+  const auto must_wait = [&] {
+    const Failure failure = GetFailure(obtained.lock.status()).value_or(Failure());
+    return obtained.signal == 0 && IsNoQuorum(obtained.lock.status()) && !failure.may_stay_taken;
+  };
+  while (must_wait() && std::chrono::steady_clock::now() < deadline) {
+    std::this_thread::sleep_for(kRestartPollInterval);  // The next attempt receives any signal.
+    obtained = try_once();
+  }
+  return obtained;
 }
 
 absl::Status CheckTtl(std::chrono::milliseconds ttl, std::chrono::milliseconds max_ttl,

@@ -2,6 +2,8 @@
 #ifndef HOLDFAST_CLI_COMMON_OBTAIN_H_
 #define HOLDFAST_CLI_COMMON_OBTAIN_H_
 
+#include <functional>
+
 #include "absl/status/statusor.h"
 #include "base/remedies.h"
 #include "cli/common/context.h"
@@ -29,6 +31,12 @@ Obtained AcquireInteractive(CommandContext& context, const Names& names,
 // As AcquireInteractive(), for the lock with this release token. See Client::TakeOver.
 Obtained TakeOverInteractive(CommandContext& context, const Names& names, const std::string& token,
                              const AcquireOptions& options, Verbosity verbosity);
+
+// Calls `try_once`. Without -w, repeats that until the quarantine after a restart with data is
+// over, and says why. The first client begins that quarantine, so a lone `run -n` would always fail
+// (F10).
+Obtained TryAcrossRestart(CommandContext& context, const Names& names, const WaitOptions& options,
+                          const std::function<Obtained()>& try_once);
 
 // Ends a lock under which no work was started, and returns the error for its call.
 absl::Status GiveBack(CommandContext& context, Lock& lock);

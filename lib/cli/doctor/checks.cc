@@ -1,10 +1,8 @@
 #include "cli/doctor/checks.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
-#include <cstdint>
-#include <map>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,79 +11,21 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "cli/common/admin_client.h"
-#include "config/sentinels.h"
+#include "cli/common/report.h"
 #include "holdfast/batch.h"
 #include "holdfast/command.h"
 #include "holdfast/endpoint.h"
+#include "holdfast/errors.h"
 #include "holdfast/redis.h"
 #include "holdfast/redis_errors.h"
 #include "holdfast/reply.h"
 #include "holdfast/subscription.h"
 #include "holdfast/sync/redis.h"
-#include "lock/core/connections/server_info.h"
 #include "lock/core/limits.h"
 #include "redis/core/errors.h"
 
 namespace holdfast::cli {
 namespace {
-
-using ReplicaFields = std::map<std::string, std::string>;
-
-// Returns the replicas as the last Sentinel that answers lists them. Adds the others to `problems`.
-std::vector<ReplicaFields> ListReplicas(const ClientOptions& options, const SentinelGroup& group,
-                                        std::vector<std::string>& problems) {
-  std::vector<ReplicaFields> replicas;
-  for (const std::string& url : group.sentinels) {
-    Endpoint sentinel = ParseUrl(url).value_or(Endpoint());
-    sentinel.settings = {};  // They are in the options.
-    RedisOptions made = RedisOptionsAt(options, sentinel, group.sentinel_credentials, sentinel);
-    if (group.sentinel_tls && sentinel.tls) made.tls = *group.sentinel_tls;
-    made.client_name.clear();  // The documented ACL for Sentinels lacks CLIENT SETNAME.
-    const auto redis = BlockingRedis::Create(std::move(made));
-    const auto reply =
-        redis.ok() ? redis->Execute({"SENTINEL", "REPLICAS", group.name}) : redis.status();
-    auto listed = reply.ok() ? reply->As<std::vector<ReplicaFields>>() : reply.status();
-    if (listed.ok()) {
-      replicas = *std::move(listed);
-    } else {
-      const absl::Status& error = listed.status();
-      const bool names_server = WasNotSent(error) || MayHaveBeenExecuted(error);
-      problems.push_back(absl::StrCat(names_server ? "" : sentinel.name() + ": ",
-                                      detail::WithoutDelivery(error).message()));
-    }
-  }
-  std::erase_if(replicas,
-                [](ReplicaFields& replica) { return replica["port"] == "0"; });  // Backups.
-  // F8: a replica may be listed by name and by address.
-  std::set<std::string> ids;
-  std::erase_if(replicas, [&ids](ReplicaFields& replica) {
-    return !replica["runid"].empty() && !ids.insert(replica["runid"]).second;
-  });
-  return replicas;
-}
-
-// Returns whether the replica has the settings that a master of the group needs.
-absl::StatusOr<bool> IsFitForMaster(RedisOptions made, int needed) {
-  const auto redis = BlockingRedis::Create(std::move(made));
-  ASSIGN_OR_RETURN(const auto reply, redis.ok() ? redis->Execute({"INFO"}) : redis.status());
-  core::ServerInfo info;
-  core::ParseInfo(reply.text(), info);
-  // INFO shows that both settings are above 0, but not their values.
-  if (!info.needs_replicas || needed == 1) return info.needs_replicas;
-  const auto config = redis->Execute({"CONFIG", "GET", "min-replicas-to-write"});
-  ASSIGN_OR_RETURN(auto settings, config.ok() ? config->As<ReplicaFields>() : config.status());
-  return core::ParseNumber<int>(settings["min-replicas-to-write"]) >= needed;
-}
-
-RedisOptions OptionsForReplica(const ClientOptions& options, const SentinelGroup& group,
-                               ReplicaFields& fields) {
-  const Endpoint data = config::DataServersOf(group);
-  Endpoint replica = data;
-  replica.host = fields["ip"];
-  replica.port = core::ParseNumber<std::uint16_t>(fields["port"]).value_or(0);
-  return RedisOptionsAt(options, group.node_address ? group.node_address(replica) : replica,
-                        group.credentials ? group.credentials : options.credentials, data);
-}
 
 // A server that does not allow CONFIG GET counts as not requiring it.
 bool RequiresFullCoverage(const BlockingRedisNode& server) {
@@ -136,39 +76,45 @@ absl::Status TryQueues(const BlockingRedis& redis, const std::string& tag) {
 
 }  // namespace
 
-AddressFinding CheckReplicas(const ClientOptions& options, const SentinelGroup& group) {
+core::Explanation CheckSentinels(const ClientOptions& options, const SentinelGroup& group) {
   std::vector<std::string> problems;
-  std::vector<ReplicaFields> replicas = ListReplicas(options, group, problems);
-  const int needed = std::max(static_cast<int>(replicas.size() + 1) / 2, 1);
-  std::vector<std::string> unfit, unchecked;
-  for (ReplicaFields& replica : replicas) {
-    const auto fit = replica["flags"].contains("s_down")
-                         ? absl::UnavailableError("it is down")
-                         : IsFitForMaster(OptionsForReplica(options, group, replica), needed);
-    if (!fit.ok()) {
-      unchecked.push_back(absl::StrCat(replica["name"], " (", fit.status().message(), ")"));
-    } else if (!*fit) {
-      unfit.push_back(replica["name"]);
-    }
+  for (const std::string& url : group.sentinels) {
+    Endpoint sentinel = ParseUrl(url).value_or(Endpoint());
+    sentinel.settings = {};  // They are in the options.
+    RedisOptions made = RedisOptionsAt(options, sentinel, group.sentinel_credentials, sentinel);
+    if (group.sentinel_tls && sentinel.tls) made.tls = *group.sentinel_tls;
+    made.client_name.clear();  // The documented ACL for Sentinels lacks CLIENT SETNAME.
+    const auto redis = BlockingRedis::Create(std::move(made));
+    const absl::Status error =
+        redis.ok() ? redis->Execute({"SENTINEL", "MASTER", group.name}).status() : redis.status();
+    if (error.ok()) continue;
+    const bool names_server = WasNotSent(error) || MayHaveBeenExecuted(error);
+    problems.push_back(absl::StrCat(names_server ? "" : sentinel.name() + ": ",
+                                    detail::WithoutDelivery(error).message()));
   }
-  AddressFinding finding;
-  if (!unfit.empty()) {
-    finding.warning = {
-        absl::StrCat("after a failover to ", core::Joined(unfit), " the group would be refused"),
-        {absl::StrCat("Set min-replicas-to-write ", needed,
-                      " and min-replicas-max-lag 2 on each replica, too")}};
+  if (problems.empty()) return {};
+  const std::size_t named = group.sentinels.size();
+  return {absl::StrCat("only ", named - problems.size(), " of ", named,
+                       " Sentinels answer, and locks stop with fewer than ", named / 2 + 1, " (",
+                       core::Joined(problems), ")")};
+}
+
+// The server is checked before the attempt. That then fails, because the name is held, so nothing
+// is kept.
+std::string KeptLocksNote(const BlockingClient& client, const ClientOptions& options) {
+  constexpr char kName[] = "holdfast-probe:kept";
+  AcquireOptions attempt = {.ttl = std::min(options.max_ttl, AcquireOptions().ttl), .wait = {}};
+  const auto held = client.Acquire(kName, attempt);
+  attempt.keep_for = options.max_ttl + std::chrono::milliseconds(1);
+  auto kept = client.Acquire(kName, attempt);
+  if (kept.ok()) kept->NotRun();  // Another `doctor` has held the name until just now.
+  if (!IsMisconfigured(kept.status())) return "";
+  for (const NodeVote& vote : GetFailure(kept.status()).value_or(Failure()).votes) {
+    if (vote.vote != Vote::kRefused) continue;
+    return absl::StrCat("note: the server would refuse a long --keep-for: ",
+                        WithRemedyLines(vote.reason, vote.remedies), "\n");
   }
-  if (!problems.empty()) {
-    const std::size_t named = group.sentinels.size();
-    std::string& problem = finding.warning.problem;
-    absl::StrAppend(&problem, problem.empty() ? "" : "; ", "only ", named - problems.size(), " of ",
-                    named, " Sentinels reply, and new connections need ", named / 2 + 1, " (",
-                    core::Joined(problems), ")");
-  }
-  if (!unchecked.empty()) {
-    finding.note = "the settings of some replicas could not be checked: " + core::Joined(unchecked);
-  }
-  return finding;
+  return "";
 }
 
 std::vector<BlockingRedisNode> ServersOfCluster(const ClientOptions& options, std::size_t index,

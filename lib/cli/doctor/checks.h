@@ -1,5 +1,5 @@
-// The checks of `holdfast doctor` that need connections of their own: the replicas of a Sentinel
-// group, a cluster's settings, and optional ACL permissions.
+// The checks of `holdfast doctor` that need requests of their own: the Sentinels of a group, kept
+// locks, a cluster's settings, and optional ACL permissions.
 #ifndef HOLDFAST_CLI_DOCTOR_CHECKS_H_
 #define HOLDFAST_CLI_DOCTOR_CHECKS_H_
 
@@ -12,19 +12,16 @@
 #include "base/remedies.h"
 #include "holdfast/nodes.h"
 #include "holdfast/options.h"
+#include "holdfast/sync/client.h"
 #include "holdfast/sync/redis.h"
 
 namespace holdfast::cli {
 
-// What the other servers behind a node show.
-struct AddressFinding {
-  core::Explanation warning;
-  std::string note;  // Set if some of them could not be checked.
-};
+// Warns of Sentinels that fail.
+core::Explanation CheckSentinels(const ClientOptions& options, const SentinelGroup& group);
 
-// Warns of Sentinels that fail, and of replicas that would be refused as masters. Notes the
-// replicas that cannot be checked.
-AddressFinding CheckReplicas(const ClientOptions& options, const SentinelGroup& group);
+// Returns the lines that say why the client's only server would refuse kept locks (K9), or "".
+std::string KeptLocksNote(const BlockingClient& client, const ClientOptions& options);
 
 // Returns the masters and replicas of the cluster that has these `seats`, or none if it does not
 // answer. `index` is the cluster's place among the voters of `options`.

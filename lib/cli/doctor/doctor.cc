@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <ranges>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -55,9 +57,8 @@ struct Finding {
   std::vector<NodeStatus> nodes;
   // Whether each node took a test lock, extended and released it. Absent if that was not tried.
   std::vector<std::optional<bool>> took_lock;
-  std::vector<OptionalRights> rights;     // Empty if they were not tried.
-  std::vector<AddressFinding> addresses;  // For each node.
-  std::vector<MemoryFinding> memory;      // For each node.
+  std::vector<OptionalRights> rights;  // Empty if they were not tried.
+  std::vector<MemoryFinding> memory;   // For each node.
   std::string key_prefix;
   std::vector<std::string> other_prefixes;
   std::string skipped_file;
@@ -71,6 +72,7 @@ struct Finding {
   std::string brief_job_note;
   std::optional<FailoverForecast> failover;
   std::string limits_of_trust;
+  std::string kept_locks_note;
   std::vector<std::string> masters_needing_full_coverage;
   std::optional<ExclusionFinding> exclusion;
 };
@@ -163,10 +165,11 @@ std::string MissingSharing(const Finding& finding) {
 // An address without a server leads no client astray, so this is no warning.
 std::string UncomparedAddresses(const Finding& finding) {
   std::string text;
-  for (std::size_t i = 0; i < finding.addresses.size(); ++i) {
-    const std::string& note = finding.addresses[i].note;
-    if (note.empty()) continue;
-    absl::StrAppend(&text, "note: ", finding.nodes[i].node, ": ", Printable(note), "\n");
+  for (const NodeStatus& node : finding.nodes) {
+    if (node.unchecked_addresses.empty()) continue;
+    absl::StrAppend(&text, "note: ", node.node,
+                    ": some addresses of its host name could not be checked for another master: ",
+                    Printable(core::Joined(node.unchecked_addresses)), "\n");
   }
   return text;
 }
@@ -201,7 +204,8 @@ std::string SkippedFileText(const Finding& finding) {
 // The pause of a failover is no fault, so these are no warnings.
 std::string FailoverText(const Finding& finding, bool verbose) {
   const std::string forecast = verbose && finding.failover ? FailoverNotes(*finding.failover) : "";
-  return ReplicaWatchNotes(finding.nodes) + forecast + finding.limits_of_trust;
+  return ReplicaWatchStates(finding.nodes) + ReplicaWatchNotes(finding.nodes) + forecast +
+         finding.limits_of_trust;
 }
 
 std::string MemoryNotes(const Finding& finding, bool verbose) {
@@ -234,9 +238,10 @@ std::string RestartLine(const Finding& finding) {
 
 std::string FindingAsText(const Finding& finding, bool verbose) {
   const std::string notes =
-      MemoryNotes(finding, verbose) + UncomparedAddresses(finding) + MissingQueues(finding) +
-      MissingSharing(finding) + PrefixText(finding) + SkippedFileText(finding) +
-      FullCoverageText(finding) + (finding.exclusion ? ExclusionNotes(*finding.exclusion) : "") +
+      MemoryNotes(finding, verbose) + finding.kept_locks_note + UncomparedAddresses(finding) +
+      MissingQueues(finding) + MissingSharing(finding) + PrefixText(finding) +
+      SkippedFileText(finding) + FullCoverageText(finding) +
+      (finding.exclusion ? ExclusionNotes(*finding.exclusion) : "") +
       FailoverText(finding, verbose) + (verbose ? finding.jobs.note : finding.brief_job_note);
   Rows rows = {{"NODE", "SERVER", "VOTES", "NOTE"}};
   std::vector<NodeVote> votes;
@@ -266,6 +271,7 @@ Json NodeAsJson(const Finding& finding, std::size_t i) {
   if (const std::optional<WatchedReplicas>& replicas = node.watched_replicas) {
     json["watched_replicas"] = {{"expected", replicas->expected}, {"heard", replicas->heard}};
   }
+  if (node.replica_watch) json["replica_watch"] = WatchModeText(*node.replica_watch);
   if (!node.excluded_server.empty()) json["excluded_server"] = node.excluded_server;
   if (node.hides_replication) json["hides_replication"] = true;
   if (const auto& bytes = finding.memory[i].guard_bytes) json["guard_bytes"] = *bytes;
@@ -292,28 +298,20 @@ Json FindingAsJson(const Finding& finding) {
   if (const auto& time = finding.jobs.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*time);
   if (finding.failover) json["failover"] = FailoverAsJson(*finding.failover);
   if (!finding.masters_needing_full_coverage.empty()) json["requires_full_coverage"] = true;
+  if (!finding.kept_locks_note.empty()) json["refuses_kept_locks"] = true;
   if (finding.exclusion) json["exclude"] = ExclusionAsJson(*finding.exclusion);
   return json;
 }
 
-// Notes the unchecked addresses of host names. Checks the replicas of Sentinel groups, which are
-// last.
-std::vector<AddressFinding> CheckOtherServers(ClientOptions options,
-                                              const std::vector<NodeStatus>& nodes) {
+// Sentinel groups are the last of the `nodes`. The reason of one that is down counts its Sentinels.
+void WarnOfFailingSentinels(ClientOptions options, std::span<NodeStatus> nodes) {
   // A CA in one URL is for all. No error is new.
   core::ApplyUrlQuerySettings(options).IgnoreError();
-  std::vector<AddressFinding> findings(nodes.size() - options.sentinel_groups.size());
-  for (std::size_t i = 0; i < findings.size(); ++i) {
-    if (nodes[i].unchecked_addresses.empty()) continue;
-    findings[i].note = "some addresses of its host name could not be checked for another master: " +
-                       core::Joined(nodes[i].unchecked_addresses);
+  const std::span<NodeStatus> groups = nodes.last(options.sentinel_groups.size());
+  for (auto&& [node, group] : std::views::zip(groups, options.sentinel_groups)) {
+    const bool is_connected = node.memory.has_value();
+    if (is_connected) AddWarning(CheckSentinels(options, group), node);
   }
-  for (const SentinelGroup& group : options.sentinel_groups) {
-    const NodeStatus& node = nodes[findings.size()];
-    const bool admitted = node.ready || node.vote == Vote::kQuarantined;
-    findings.push_back(admitted ? CheckReplicas(options, group) : AddressFinding());
-  }
-  return findings;
 }
 
 absl::StatusOr<Finding> Look(const CommonOptions& common) {
@@ -330,10 +328,9 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
     if (WasTried(vote.vote)) took_lock[i] = vote.vote == Vote::kGranted;
     Merge(std::move(vote), nodes[i]);
   }
-  std::vector<AddressFinding> addresses = CheckOtherServers(options, nodes);
+  WarnOfFailingSentinels(options, nodes);
   std::vector<MemoryFinding> memory = CheckMemory(options, nodes);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    AddWarning(addresses[i].warning, nodes[i]);
     AddWarning(memory[i].warning, nodes[i]);
     AddWarning(WaiverWarning(options, i, nodes[i]), nodes[i]);
   }
@@ -345,7 +342,12 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   if (has_no_spare && finding.short_groups == 0) {
     CopyIdleKeys(client, finding.nodes, kDoctorScanLimit);
   }
-  finding.addresses = std::move(addresses);
+  const auto is_on_first_server = [&](const NodeStatus& node) {
+    return node.ready && node.server == finding.nodes.front().server;
+  };
+  if (std::ranges::all_of(finding.nodes, is_on_first_server)) {
+    finding.kept_locks_note = KeptLocksNote(client, options);
+  }
   finding.memory = std::move(memory);
   finding.took_lock = std::move(took_lock);
   finding.key_prefix = options.key_prefix;

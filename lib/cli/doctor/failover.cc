@@ -1,9 +1,12 @@
 #include "cli/doctor/failover.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/time.h"
 #include "cli/common/report.h"
 #include "holdfast/detail/ttl.h"
@@ -118,6 +121,31 @@ std::string LimitsOfTrust(std::span<const NodeStatus> nodes, const ClientOptions
                       core::FormatDuration(options.max_ttl),
                       ")\n    A managed service can take 15 s to fail over. To keep locks through "
                       "that, set HOLDFAST_MIN_TTL=30s.\n");
+}
+
+const char* WatchModeText(WatchMode mode) {
+  constexpr const char* kTextOfEachMode[] = {
+      "on",
+      "off, because a cluster with several shards stops a cut-off master by itself",
+      "off, because INFO does not show the replicas to scripts",
+      "off, because cluster-node-timeout is below 3 s",
+      "off, because this client takes no locks",
+      "off, because trustFailover is set",
+      "off, because lost-replicas is among the acknowledged warnings"};
+  return kTextOfEachMode[std::to_underlying(mode)];
+}
+
+std::string ReplicaWatchStates(std::span<const NodeStatus> nodes) {
+  std::map<WatchMode, std::set<std::string>> servers_by_mode;
+  for (const NodeStatus& node : nodes) {
+    if (node.replica_watch) servers_by_mode[*node.replica_watch].insert(Printable(node.server));
+  }
+  std::string text;
+  for (const auto& [mode, servers] : servers_by_mode) {
+    const std::string of = servers_by_mode.size() > 1 ? " of " + absl::StrJoin(servers, ", ") : "";
+    absl::StrAppend(&text, "replica watch", of, ": ", WatchModeText(mode), "\n");
+  }
+  return text;
 }
 
 std::string ReplicaWatchNotes(std::span<const NodeStatus> nodes) {

@@ -227,9 +227,10 @@ ExitStatus AcquireHere(AcquireCommand& command, BackgroundHolder* holder) {
     // A lock whose token is handed on is never shortened (K4), so a longer ttl would outlast it.
     command.acquire.ttl = std::min(command.acquire.ttl, command.acquire.keep_for);
   }
-  Obtained obtained =
-      AcquireInteractive(context, command.names, command.acquire,
-                         command.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll);
+  const Verbosity verbosity = command.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll;
+  Obtained obtained = TryAcrossRestart(context, command.names, command.wait, [&] {
+    return AcquireInteractive(context, command.names, command.acquire, verbosity);
+  });
   const WallTime granted_at = std::chrono::system_clock::now();
   if (obtained.lock.ok()) {
     // A failure from here on must release even a kept lock.

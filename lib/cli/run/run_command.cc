@@ -99,8 +99,12 @@ Obtained AcquireForRun(CommandContext& context, const RunCommand& run,
                        const AcquireOptions& options, Verbosity verbosity) {
   context.signals().Catch({SIGQUIT, SIGUSR1, SIGUSR2});
   if (run.is_leader && verbosity == Verbosity::kAll) verbosity = Verbosity::kStandby;
-  if (run.token) return TakeOverInteractive(context, run.names, *run.token, options, verbosity);
-  return AcquireInteractive(context, run.names, options, verbosity);
+  const auto try_once = [&] {
+    if (run.token) return TakeOverInteractive(context, run.names, *run.token, options, verbosity);
+    return AcquireInteractive(context, run.names, options, verbosity);
+  };
+  // The client itself lets a job outlast a restart.
+  return options.firing ? try_once() : TryAcrossRestart(context, run.names, run.wait, try_once);
 }
 
 std::string InstantText(const RunCommand& run) {

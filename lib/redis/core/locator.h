@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_REDIS_CORE_LOCATOR_H_
 #define HOLDFAST_REDIS_CORE_LOCATOR_H_
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -80,6 +81,13 @@ class LinkBase {
   TimePoint connect_deadline() const { return connect_deadline_; }  // Includes the handshake.
   milliseconds command_timeout() const { return command_timeout_; }
 
+  // For the master of a Sentinel group: when the latest round began in which a majority of the
+  // Sentinels named it. No client can have found its successor before then (F8).
+  TimePoint named_master_at() const { return named_master_at_; }
+  void OnNamedMaster(TimePoint asked_at) {
+    named_master_at_ = std::max(named_master_at_, asked_at);
+  }
+
  protected:
   ~LinkBase() = default;
 
@@ -87,14 +95,13 @@ class LinkBase {
   Endpoint endpoint_;
   TimePoint connect_deadline_;
   milliseconds command_timeout_{0};
+  TimePoint named_master_at_ = kLongAgo;
 };
 
 // A group as one Sentinel sees it, or as a majority does.
 struct GroupView {
   NodeAddress master = {};
-  // Both counts include dead ones, until SENTINEL RESET.
-  int servers = 1;
-  int sentinels = 1;
+  int sentinels = 1;             // Includes dead ones, until SENTINEL RESET.
   int named_sentinels = 1;       // In the client's options.
   std::string sentinel_id = {};  // Of the Sentinel that has answered, if it tells.
 };
@@ -139,6 +146,8 @@ class Locator {
   virtual std::string pending() const { return ""; }
   // What the Sentinels said when the master was last located.
   virtual std::optional<GroupView> group() const { return std::nullopt; }
+  // Why the latest round of questions to the Sentinels has failed, or empty if it has not.
+  virtual std::string last_failure() const { return ""; }
   // Checks at once whether another server has become the master.
   virtual void Recheck() {}
   // Closes the locator's own connections, until the next Locate().

@@ -15,11 +15,13 @@
 namespace holdfast::core {
 namespace {
 
-// A master that is cut off, or was replaced on purpose, may not notice for a long time.
+// The time between the starts of two rounds. A master that is cut off, or was replaced on purpose,
+// may not notice for a long time.
 constexpr milliseconds kRecheckInterval{2'000};
 
 struct MasterRequest {
   MasterVote vote;
+  TimePoint asked_at;
   Locator::Located done;  // Empty once it was called.
 };
 
@@ -102,7 +104,6 @@ std::optional<absl::StatusOr<GroupView>> MasterVote::Result() const {
 GroupView MasterVote::Merged(const NodeAddress& master) const {
   GroupView merged = {.master = master, .named_sentinels = static_cast<int>(sentinels_)};
   for (const GroupView& view : views_) {
-    merged.servers = std::max(merged.servers, view.servers);
     merged.sentinels = std::max(merged.sentinels, view.sentinels);
   }
   return merged;
@@ -129,9 +130,10 @@ absl::Status MasterVote::Failure() const {
                                     details),
         NodeCause::kSentinelLogin);
   }
-  std::string text =
-      absl::StrCat(majority(), " of ", sentinels_, " Sentinels must name the same master");
-  if (views_.empty() && unfit == 0) text = "no Sentinel answers";
+  const std::string text =
+      absl::StrCat(views_.size(), " of ", sentinels_, sentinels_ == 1 ? " Sentinel" : " Sentinels",
+                   views_.size() == 1 ? " answers" : " answer", ", and ", majority(),
+                   " must name the same master");
   const bool is_final = sentinels_ - unfit < majority();
   const auto code =
       is_final ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable;
@@ -163,7 +165,7 @@ void MasterLocator::Locate(TimePoint deadline, Located done) {
 // F6: each call sends its own requests, because the answer must be newer than the call.
 void MasterLocator::AskAllSentinels(bool counts, TimePoint deadline, Located done) {
   const auto request = std::make_shared<MasterRequest>(
-      MasterRequest{MasterVote(name(), ids_.size()), std::move(done)});
+      MasterRequest{MasterVote(name(), ids_.size()), alarm_->Now(), std::move(done)});
   const auto answered = [weak = weak_from_this(), request, counts](std::size_t index,
                                                                    absl::StatusOr<GroupView> view) {
     const auto self = weak.lock();
@@ -177,14 +179,16 @@ void MasterLocator::AskAllSentinels(bool counts, TimePoint deadline, Located don
     const auto result = request->vote.Result();
     if (!result) return;
     if (counts && result->ok()) self->view_ = **result;
-    std::exchange(request->done, nullptr)(self->ApplyVote(*result));
+    std::exchange(request->done, nullptr)(self->ApplyVote(*result, request->asked_at));
   };
   for (std::size_t i = 0; i < ids_.size(); ++i) {
     AskSentinel(i, counts, deadline, std::bind_front(answered, i));
   }
 }
 
-absl::StatusOr<Endpoint> MasterLocator::ApplyVote(const absl::StatusOr<GroupView>& result) {
+absl::StatusOr<Endpoint> MasterLocator::ApplyVote(const absl::StatusOr<GroupView>& result,
+                                                  TimePoint asked_at) {
+  last_failure_ = std::string(result.status().message());
   if (!result.ok()) {
     // The options were right before, so the Sentinels are probably being set up again.
     return view_ ? WithCode(result.status(), absl::StatusCode::kUnavailable) : result.status();
@@ -197,38 +201,43 @@ absl::StatusOr<Endpoint> MasterLocator::ApplyVote(const absl::StatusOr<GroupView
   master.host = address.host;
   master.port = address.port;
   master.unix_socket = address.unix_socket;
-  EndLinksToOthers(master);
+  UpdateLinks(master, asked_at);
   return master;
 }
 
-void MasterLocator::EndLinksToOthers(const Endpoint& master) {
+void MasterLocator::UpdateLinks(const Endpoint& master, TimePoint asked_at) {
   // A copy, because the owner of a link that ends may connect again at once.
   for (const std::weak_ptr<LinkBase>& weak : std::vector(links_)) {
     const std::shared_ptr<LinkBase> link = weak.lock();
-    if (link == nullptr || link->endpoint().name() == master.name()) continue;
+    if (link == nullptr) continue;
+    if (link->endpoint().name() == master.name()) {
+      link->OnNamedMaster(asked_at);
+      continue;
+    }
     link->Fail({Vote::kDown, "fail-over: the Sentinels name " + master.name() + " as the master"});
   }
 }
 
 void MasterLocator::Track(const std::shared_ptr<LinkBase>& link) {
   std::erase_if(links_, [](const std::weak_ptr<LinkBase>& other) { return other.expired(); });
-  if (links_.empty()) ScheduleRecheck();
+  if (links_.empty()) ScheduleRecheck(alarm_->Now());
   links_.push_back(link);
 }
 
-// Without a majority of Sentinels, the connections stay where they are.
+// Without a majority of Sentinels, no link is ended here. Those for locks end by themselves (F8).
 void MasterLocator::Recheck() {
   if (!active_ || rechecking_) return;
   rechecking_ = true;
-  AskAllSentinels(/*counts=*/false, alarm_->Now() + kRecheckInterval,
-                  [this](const absl::StatusOr<Endpoint>&) {
+  const TimePoint start = alarm_->Now();
+  AskAllSentinels(/*counts=*/false, start + kRecheckInterval,
+                  [this, start](const absl::StatusOr<Endpoint>&) {
                     rechecking_ = false;
-                    if (active_) ScheduleRecheck();
+                    if (active_) ScheduleRecheck(start);
                   });
 }
 
-void MasterLocator::ScheduleRecheck() {
-  alarm_->Set(kRecheckInterval, [weak = weak_from_this()] {
+void MasterLocator::ScheduleRecheck(TimePoint previous_start) {
+  alarm_->Set(previous_start + kRecheckInterval - alarm_->Now(), [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->Recheck();
   });
 }

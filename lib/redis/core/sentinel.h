@@ -1,5 +1,5 @@
 // What Sentinels say about a group, and which master they agree on (docs/internals/failover.md,
-// F6).
+// F6 and F8).
 #ifndef HOLDFAST_REDIS_CORE_SENTINEL_H_
 #define HOLDFAST_REDIS_CORE_SENTINEL_H_
 
@@ -65,27 +65,30 @@ class MasterLocator : public Locator, public std::enable_shared_from_this<Master
   std::string name() const override { return data_.host; }
   std::string pending() const override;
   std::optional<GroupView> group() const override { return view_; }
+  std::string last_failure() const override { return last_failure_; }
   void Track(const std::shared_ptr<LinkBase>& link) override;
   void Recheck() override;
   void Stop() override;
 
  protected:
   // Calls `done` once, by `deadline`, but not inside this call. With `counts`, also asks for the
-  // numbers of servers and Sentinels, and for the Sentinel's ID.
+  // number of Sentinels, and for the Sentinel's ID.
   using Answered = absl::AnyInvocable<void(absl::StatusOr<GroupView>)>;
   virtual void AskSentinel(std::size_t index, bool counts, TimePoint deadline, Answered done) = 0;
 
  private:
   void AskAllSentinels(bool counts, TimePoint deadline, Located done);
-  absl::StatusOr<Endpoint> ApplyVote(const absl::StatusOr<GroupView>& result);
-  void EndLinksToOthers(const Endpoint& master);
-  void ScheduleRecheck();
+  absl::StatusOr<Endpoint> ApplyVote(const absl::StatusOr<GroupView>& result, TimePoint asked_at);
+  // Tells the links to `master` that it was named, and ends all others.
+  void UpdateLinks(const Endpoint& master, TimePoint asked_at);
+  void ScheduleRecheck(TimePoint previous_start);
 
   const Endpoint data_;
   const NodeAddressMap node_address_;
   std::vector<std::string> ids_;  // Of each Sentinel; empty while unknown.
   const std::unique_ptr<Alarm> alarm_;
   std::optional<GroupView> view_;  // The last one that a majority agreed on.
+  std::string last_failure_;
   std::vector<std::weak_ptr<LinkBase>> links_;
   bool active_ = false;  // From Locate() until Stop().
   bool rechecking_ = false;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,20 +26,9 @@ CommandBatch AskForGroup(std::string_view name, bool counts, core::TimePoint dea
   unit.Add({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", name});
   if (counts) {
     unit.Add({"SENTINEL", "MASTER", name});
-    unit.Add({"SENTINEL", "REPLICAS", name});
     unit.Add({"SENTINEL", "MYID"});
   }
   return unit;
-}
-
-std::optional<int> GroupField(const Reply& details, std::string_view name) {
-  const auto number = core::ParseNumber<std::uint32_t>(details.Find(name).value_or(Reply()).text());
-  if (!number) return std::nullopt;
-  return static_cast<int>(std::min<std::uint32_t>(*number, 1'000'000'000));
-}
-
-std::string RunIdIn(const Reply& details) {
-  return std::string(details.Find("runid").value_or(Reply()).text());
 }
 
 // The reply to MASTER has an address too, but during a fail-over it gets the new one later.
@@ -52,7 +40,7 @@ absl::StatusOr<core::GroupView> ReadGroupView(const Replies& replies) {
         "it is not a Sentinel: check the port, which is usually 26379");
   }
   // MYID may fail: it needs Redis 6.2, and an ACL permission that is optional.
-  for (std::size_t i = 0; i < std::min<std::size_t>(replies.size(), 3); ++i) {
+  for (std::size_t i = 0; i < std::min<std::size_t>(replies.size(), 2); ++i) {
     if (replies[i].is_error()) return replies[i].status();
   }
   const absl::Status invalid = absl::InternalError("its answer to SENTINEL is not understood");
@@ -62,19 +50,11 @@ absl::StatusOr<core::GroupView> ReadGroupView(const Replies& replies) {
   if (!host || !port) return invalid;
   core::GroupView view = {.master = {*host, *port}};
   if (replies.size() == 1) return view;
-  const std::optional<int> others = GroupField(replies[1], "num-other-sentinels");
-  if (!others || !replies[2].is_array()) return invalid;
+  const Reply count = replies[1].Find("num-other-sentinels").value_or(Reply());
+  const std::optional<std::uint16_t> others = core::ParseNumber<std::uint16_t>(count.text());
+  if (!others) return invalid;
   view.sentinels += *others;
-  if (!replies[3].is_error()) view.sentinel_id = replies[3].text();
-  // The master is listed as a replica too if it has a second name.
-  std::set<std::string> ids = {RunIdIn(replies[1])};
-  for (const Reply& replica : replies[2]) {
-    // A Sentinel takes a backup by `redis-cli --rdb` for a replica with port 0, and keeps it.
-    if (GroupField(replica, "port") == 0) continue;
-    // F8: a replica may be listed by name and by address. One that was never reached has no ID.
-    const std::string id = RunIdIn(replica);
-    if (id.empty() || ids.insert(id).second) ++view.servers;
-  }
+  if (!replies[2].is_error()) view.sentinel_id = replies[2].text();
   return view;
 }
 

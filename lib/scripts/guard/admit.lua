@@ -285,12 +285,13 @@ end
 -- Another server may have a copy of the data if a replica follows this one, or did so lately.
 local may_have_copy = not (info_has('connected_slaves:0') and info_has('repl_backlog_active:0'))
 local was_promoted = string.find(run_id, ':', 1, true) ~= nil
-local needs_replicas = info_has('min_slaves_good_slaves:')  -- The server has min-replicas-to-write.
+-- The server is set up for failovers: it has min-replicas-to-write, or the client has found it through Sentinels.
+local may_fail_over = info_has('min_slaves_good_slaves:') or argument('has_sentinels') == '1'
 
 -- A master that a failover has replaced may go on accepting writes for a time, the overlap. The node's metadata has the
 -- old master's overlap, and the client sends the one that this server is configured for. The longer one counts (F4).
 local old_master_writes_ms = 0
-if old_overlap_ms or was_promoted or needs_replicas then
+if old_overlap_ms or was_promoted or may_fail_over then
   old_master_writes_ms = math.max(old_overlap_ms or 0, overlap_ms)
 end
 
@@ -363,8 +364,8 @@ local is_same_server = admitted_id == run_id
 -- Whether the data may come from another server or a backup. The uptime does not show when such data arrived.
 local data_may_be_copy = false
 if admitted_id == NO_SERVER_ID then
-  -- An empty server that is set up for replicas may be a promoted replica that has since lost its data.
-  data_may_be_copy = needs_replicas
+  -- An empty server that is set up for failovers may be a promoted replica that has since lost its data.
+  data_may_be_copy = may_fail_over
 elseif not is_same_server then
   -- A flush deletes the node's metadata. So if a flushed server has metadata from an earlier server, it came from a
   -- backup.
@@ -602,7 +603,7 @@ if loss_time then
   local has_hash_tag = string.sub(guard_key, 1, 1) == '{'
   -- A seat may have come from any server. Other keys with a tag may have replaced untagged ones, but not in a restart.
   local may_have_moved = has_hash_tag and (overlap_ms == 0 or cause ~= CAUSE_RESTART)
-  local other_master_may_write = old_master_writes_ms > 0 and (needs_replicas or address_has_moved)
+  local other_master_may_write = old_master_writes_ms > 0 and (may_fail_over or address_has_moved)
   local may_have_had_master = data_may_be_copy or was_promoted or other_master_may_write or may_have_moved
   if loss_time == NOTHING_LOST or not may_have_had_master then
     write_guard('lost', as_text(loss_time) .. ':' .. till_text)

@@ -1,14 +1,15 @@
 -- Checks whether this master still hears the replicas that it had. If it does not, one of them may have been promoted,
 -- and clients must stop using this master (docs/internals/failover.md, F13 to F16).
 --
--- KEYS  the guard, whose field `replicas` has the record that is described below
--- ARGV  1  overlap_ms  the time within which a replaced master must stop counting
---       2  action      one of the following, or ''
---                      'look'    the client offers to look where its address leads now
---                      'found'   the client has found another master at its address
---                      'forget'  an operator clears the record
---                      'peek'    the client needs a verdict only if other clients have begun a record
---       3  found_id    with 'found': the other master's master_replid2, the ID that it had before its promotion
+-- KEYS  the guard, whose fields `replicas` and `acked` have the record that is described below
+-- ARGV  1  overlap_ms    the time within which a replaced master must stop counting
+--       2  timeout_s     the master may drop a replica that has been silent for this long,
+--       3  buffer_bytes  or that is this far behind; 0 for no limit
+--       4  action        one of the following, or ''
+--                        'look'    the client offers to look where its address leads now
+--                        'found'   the client has found another master at its address
+--                        'forget'  an operator clears the record
+--       5  found_id      with 'found': the other master's master_replid2, the ID that it had before its promotion
 --
 -- Returns {verdict, valid_ms, has_turn, heard, expected, in_doubt}
 --     verdict   'LONE'      The master has no replica, and has not missed one lately. Or INFO hides its replication.
@@ -22,14 +23,16 @@
 --     in_doubt  only with OK: 1 if a replica has gone missing within the last hour, else 0
 -- A replica answers with the error READONLY.
 
--- A silent replica stays listed for repl-timeout, which is 60 s by default. So if a replica vanishes within this time
--- after a check that has heard it, it has closed its connection.
+-- After a longer time without a check, nobody can tell why a replica has vanished.
 local LONGEST_GAP_S = 35
+-- Times are in whole seconds, and replicas that fall silent together have sent their last acknowledgments 1 s apart.
+local TIMEOUT_MARGIN_S = 2
 local HOUR_S = 3600
 
 local guard_key = KEYS[1]
 local overlap_ms = tonumber(ARGV[1])
-local action, found_id = ARGV[2], ARGV[3]
+local timeout_s, buffer_bytes = tonumber(ARGV[2]), tonumber(ARGV[3])
+local action, found_id = ARGV[4], ARGV[5]
 
 -- Step 1: read the replicas from INFO.
 
@@ -42,14 +45,18 @@ if not string.find(info, '\nrole:master', 1, true) then
   return redis.error_reply('READONLY it has become a replica')
 end
 
+local offset = tonumber(string.match(info, '\nmaster_repl_offset:(%d+)') or 0)
 local listed = 0
+local longest_lag_s, lowest_offset = 0, offset  -- Among the replicas that are heard.
 local times_left_ms = {}  -- For each replica that is heard: how long its latest acknowledgment still counts.
 -- A backup with `redis-cli --rdb` is listed too, but has no port.
-for lag_s in string.gmatch(info, ',port=[1-9]%d*,state=online,offset=%d+,lag=(%d+)') do
+for acked_offset, lag_s in string.gmatch(info, ',port=[1-9]%d*,state=online,offset=(%d+),lag=(%d+)') do
   listed = listed + 1
   local left_ms = overlap_ms - (lag_s + 1) * 1000  -- The lag is rounded to whole seconds.
   if left_ms >= 1000 then
     times_left_ms[#times_left_ms + 1] = left_ms
+    longest_lag_s = math.max(longest_lag_s, tonumber(lag_s))
+    lowest_offset = math.min(lowest_offset, tonumber(acked_offset))
   end
 end
 local heard = #times_left_ms
@@ -64,7 +71,8 @@ local function age_s(time)
   return time == NEVER and math.huge or math.abs(now - time)
 end
 
-local stored = redis.call('HMGET', guard_key, 'replicas')[1] or ''
+local fields = redis.call('HMGET', guard_key, 'replicas', 'acked')
+local stored = fields[1] or ''
 -- A record with another ID is void, because the server has been promoted or restarted since (F16).
 local record = {string.match(stored, '^' .. replication_id .. ' (%d+) (%d+) (%d+) (%d+) (%d+) (%d+)$')}
 local function field(index)
@@ -74,9 +82,6 @@ local has_refused_for_an_hour = field(3) ~= NEVER and age_s(field(3)) >= HOUR_S
 if action == 'forget' or has_refused_for_an_hour then
   record = {}
 end
-if action == 'peek' and #record == 0 then
-  return {'LONE', 0, 0, 0, 0}
-end
 
 local expected = field(1)       -- How many replicas the master should hear.
 local counted_at = field(2)     -- When the previous check was made, if it found the master counting.
@@ -84,6 +89,9 @@ local refused_since = field(3)  -- When the master stopped counting, if it still
 local missed_at = field(4)      -- When a replica last went missing.
 local looked_at = field(5)      -- When a client last got the turn to look.
 local needed_back = field(6)    -- If the master was replaced: with how many replicas it counts again. Else 0.
+-- The oldest and the lowest acknowledgment that the previous check has heard. Version 2.0.0 does not store them.
+local old_acked_at, old_acked_offset = string.match(fields[2] or '', '^(%d+) (%d+)$')
+local acked_at = now - longest_lag_s
 
 -- Step 3: decide whether the master counts.
 
@@ -91,8 +99,18 @@ if heard < expected and refused_since == NEVER then
   missed_at = now
 end
 
--- F14
-if 2 * heard >= expected or age_s(counted_at) <= LONGEST_GAP_S then
+-- Returns whether the master may by now have dropped a replica that has acknowledged nothing beyond this.
+local function may_have_dropped(time, acked_offset)
+  local is_timed_out = age_s(tonumber(time)) >= timeout_s - TIMEOUT_MARGIN_S
+  local is_far_behind = buffer_bytes > 0 and offset - tonumber(acked_offset) >= buffer_bytes
+  return is_timed_out or is_far_behind
+end
+
+-- F14. A replica that the master has dropped is no longer listed either, but it has not left.
+local has_sound_half = 2 * heard >= expected and not may_have_dropped(acked_at, lowest_offset)
+local were_sound_lately = age_s(counted_at) <= LONGEST_GAP_S and old_acked_at and
+                          not may_have_dropped(old_acked_at, old_acked_offset)
+if has_sound_half or were_sound_lately then
   expected = math.min(expected, listed)
 end
 expected = math.max(expected, heard)
@@ -128,9 +146,12 @@ local text = ''
 if not is_lone then
   text = table.concat({replication_id, expected, counted_at, refused_since, missed_at, looked_at, needed_back}, ' ')
 end
-if text ~= stored then
+-- Clients of version 2.0.0 renew only the field `replicas`.
+local is_acked_outdated = counts and not is_lone and tonumber(old_acked_at or 0) ~= acked_at
+if text ~= stored or is_acked_outdated then
+  local acked = is_lone and '' or string.format('%.0f %.0f', acked_at, lowest_offset)
   -- A server that refuses this write grants no locks either, and says why.
-  write_even_when_full(redis.pcall, 'HSET', guard_key, 'replicas', text)
+  write_even_when_full(redis.pcall, 'HSET', guard_key, 'replicas', text, 'acked', acked)
 end
 
 local turn = has_turn and 1 or 0

@@ -82,7 +82,7 @@ export const UNCHECKED_KEYS = [
 // prettier-ignore
 export const WARNING_NAMES = [
   "eviction", "fail-over", "few-sentinels", "guard-size", "hidden-fail-over", "io-threads",
-  "key-prefix", "node-filter", "persistence", "several-masters", "shared-master",
+  "key-prefix", "lost-replicas", "node-filter", "persistence", "several-masters", "shared-master",
 ];
 
 // prettier-ignore

@@ -39,6 +39,18 @@ void RecordSlotServerChange(GuardHistory& history, const HandshakeResult& handsh
   }
 }
 
+// Records that the server of a connection that ends may have granted locks. A master that the watch
+// has only refused has granted none, so it must not cause a quarantine of its successor (F19).
+void RecordService(GuardState& node, bool was_only_refused) {
+  GuardHistory& history = node.history;
+  if (was_only_refused) {
+    history.open_node_quarantine_end.clear();
+  } else if (node.is_connected() && !node.info().replica) {
+    history.last_served_at = std::max(history.last_served_at, node.connection.connected_at);
+    history.last_served_identity = history.server_identity;
+  }
+}
+
 // Whether clients with the same list of servers and another filter could have a second quorum.
 bool MayOtherFilterHaveQuorum(const AdmissionOptions& options) {
   const auto listed = std::ssize(options.nodes) + std::ssize(options.filtered_out);
@@ -62,7 +74,7 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
     RecordSlotServerChange(node.history, handshake);
   } else {
     calls_.ChooseKey(index, handshake.needs_one_slot);
-    RecordServerChangeAtAddress(index, handshake, now);
+    RecordServerChangeAtAddress(index, handshake);
   }
   node.connection.is_up = true;
   node.connection.handshake = handshake;
@@ -110,30 +122,29 @@ std::uint32_t Admission::AssignIncarnation(int index, const std::string& run_id)
 // If the node's run_id has changed, records when the previous server last answered, so that
 // admit.lua can distinguish a restart from a change to another server. A node that is a cluster
 // slot needs no such record, because its metadata moves with the slot.
-void Admission::RecordServerChangeAtAddress(int index, const HandshakeResult& handshake,
-                                            TimePoint now) {
+void Admission::RecordServerChangeAtAddress(int index, const HandshakeResult& handshake) {
   GuardHistory& history = nodes_[index].history;
-  if (history.run_id != handshake.info.run_id) {
-    if (history.last_served_at > history.previous_server_served_at) {
-      history.previous_server_served_at = history.last_served_at;
-      history.previous_server_identity = history.server_identity;
-    }
-    // If another configured node leads to the old or the new server, the locks on that server are
-    // not lost, and so the change is not reported as a move.
-    const auto leads_to_either_server = [&](const GuardHistory& other) {
-      if (&other == &history || other.run_id.empty()) return false;
-      return other.run_id == history.run_id || other.run_id == handshake.info.run_id;
-    };
-    if (std::ranges::any_of(nodes_, leads_to_either_server, &Node::history)) {
-      history.previous_server_served_at = kLongAgo;
-      history.open_node_quarantine_end.clear();
-    }
+  if (history.run_id == handshake.info.run_id) return;
+  const bool has_served_last = history.last_served_identity.starts_with(handshake.info.run_id);
+  if (!has_served_last && history.last_served_at > history.previous_server_served_at) {
+    history.previous_server_served_at = history.last_served_at;
+    history.previous_server_identity = history.last_served_identity;
   }
-  if (!handshake.info.replica) history.last_served_at = now;
+  // If another configured node leads to the old or the new server, the locks on that server are not
+  // lost, and so the change is not reported as a move.
+  const auto leads_to_either_server = [&](const GuardHistory& other) {
+    if (&other == &history || other.run_id.empty()) return false;
+    return other.run_id == history.run_id || other.run_id == handshake.info.run_id;
+  };
+  if (std::ranges::any_of(nodes_, leads_to_either_server, &Node::history)) {
+    history.previous_server_served_at = kLongAgo;
+    history.open_node_quarantine_end.clear();
+  }
 }
 
-void Admission::OnDisconnected(int index) {
+void Admission::OnDisconnected(int index, bool was_only_refused) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
+  if (!options_.IsSeat(index)) RecordService(nodes_[index], was_only_refused);
   nodes_[index] = {.history = std::move(nodes_[index].history)};
   reconfiguration_.Remove(index);
   UpdateRefusals();

@@ -64,7 +64,8 @@ class Admission {
   Admission& operator=(const Admission&) = delete;
 
   void OnConnected(int node, const HandshakeResult& handshake, TimePoint now);
-  void OnDisconnected(int node);
+  // `was_only_refused`: the replica watch has refused the master from its first verdict on.
+  void OnDisconnected(int node, bool was_only_refused = false);
   // Sets whether the node filter excludes a seat, which must be disconnected. An excluded seat
   // never votes, but its guard is checked, opened and counted like any other (F12).
   void SetExclusion(int node, std::optional<Exclusion> exclusion) {
@@ -243,7 +244,7 @@ class Admission {
 
   // If the node's address leads to another run_id than before, records when the previous server
   // last served.
-  void RecordServerChangeAtAddress(int node, const HandshakeResult& handshake, TimePoint now);
+  void RecordServerChangeAtAddress(int node, const HandshakeResult& handshake);
   // Returns this client's number for the server process with this run_id: a new one, unless a node
   // already has that run_id.
   std::uint32_t AssignIncarnation(int node, const std::string& run_id);

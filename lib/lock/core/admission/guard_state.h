@@ -216,8 +216,11 @@ struct GuardHistory {
   // quarantine, as stored then. Otherwise empty.
   std::string open_node_quarantine_end;
 
-  // The latest time at which a master is known to have answered at the node's address.
+  // The latest time at which a master is known to have answered at the node's address. A connection
+  // counts once it has a vote or has ended, unless the replica watch has only refused it (F19).
   TimePoint last_served_at = kLongAgo;
+  std::string
+      last_served_identity;  // That master's `server_identity`, once its connection has ended.
   // If the address has led to another server before, the latest time at which that one answered.
   // Reset to kLongAgo once admit.lua on the present server has taken this into account.
   TimePoint previous_server_served_at = kLongAgo;

@@ -40,53 +40,53 @@ int ParseReplicaCount(ReplyView field) {
   return static_cast<int>(std::clamp<std::int64_t>(field.integer(), 0, kMostReplicas));
 }
 
-// Returns for how long the quarantine of a new master allows this one to go on (F2, F11).
+// Returns for how long the quarantine of a new master allows this one to go on (F2, F8, F11).
 milliseconds AllowedOverlap(const HandshakeResult& handshake, const AdmissionOptions& options) {
+  if (handshake.group) return kGroupLease;
   if (!handshake.info.cluster) return handshake.overlap;
   return NodeTimeout(options.cluster_node_timeout, handshake.cluster_node_timeout);
 }
 
-// Sentinel groups must obey F1 (F8), and several shards stop a master that is cut off.
-bool IsStoppedByOtherServers(const HandshakeResult& handshake) {
-  return handshake.group || (handshake.info.cluster && !handshake.replicas_of_only_master);
-}
-
-// Returns of how many replicas the server's own settings require half, so that it stops accepting
-// writes in time after a failover (F1, F11).
-int ReplicasCoveredBySettings(const HandshakeResult& handshake, const AdmissionOptions& options) {
-  if (handshake.overlap > AllowedOverlap(handshake, options)) return 0;
-  return 2 * std::clamp(handshake.enforced_min_replicas(), 0, kMostReplicas);
+// The cases of F17 that apply to all clients of this server.
+WatchMode ModeForServer(const HandshakeResult& handshake, const AdmissionOptions& options) {
+  const ServerInfo& info = handshake.info;
+  if (info.cluster && !handshake.replicas_of_only_master) return WatchMode::kSeveralShards;
+  if (info.replication_id.empty()) return WatchMode::kHiddenReplicas;
+  const bool is_too_short = AllowedOverlap(handshake, options) < kShortestWatchedOverlap;
+  return is_too_short ? WatchMode::kShortNodeTimeout : WatchMode::kOn;
 }
 
 // The cases of F17 that depend on the client's options.
-bool IsWatchDeclined(const HandshakeResult& handshake, const AdmissionOptions& options) {
-  const bool takes_no_locks =
-      options.is_read_only || options.witness_role == WitnessRole::kOnlyReadsWitnesses;
-  const bool trusts_failover =
-      options.trust_failover && !handshake.info.cluster && handshake.info.shows_promotions;
-  return takes_no_locks || trusts_failover ||
-         IsAcknowledged(WarningKind::kFailOver, options.acknowledged_warnings);
+WatchMode ModeForClient(const HandshakeResult& handshake, const AdmissionOptions& options) {
+  const bool reads_witnesses = options.witness_role == WitnessRole::kOnlyReadsWitnesses;
+  if (options.is_read_only || reads_witnesses) return WatchMode::kReadOnly;
+  const bool has_one_address = !handshake.info.cluster && !handshake.group;
+  const bool can_trust = has_one_address && handshake.info.shows_promotions;
+  if (options.trust_failover && can_trust) return WatchMode::kTrustedFailover;
+  const bool accepts = IsAcknowledged(WarningKind::kLostReplicas, options.acknowledged_warnings);
+  return accepts ? WatchMode::kAcknowledged : WatchMode::kOn;
 }
 
 }  // namespace
 
 bool CanWatchReplicas(const HandshakeResult& handshake, const AdmissionOptions& options) {
-  const ServerInfo& info = handshake.info;
-  const bool shows_replicas = info.replicas == 0 || info.lists_replicas;
-  return !info.replication_id.empty() && shows_replicas &&
-         AllowedOverlap(handshake, options) >= kShortestWatchedOverlap;
+  const bool shows_replicas = handshake.info.replicas == 0 || handshake.info.listed_replicas > 0;
+  return shows_replicas && ModeForServer(handshake, options) == WatchMode::kOn;
 }
 
-ReplicaWatch::ReplicaWatch(const HandshakeResult& handshake, const AdmissionOptions& options) {
-  if (IsStoppedByOtherServers(handshake) || !CanWatchReplicas(handshake, options)) return;
+// The watch starts even if INFO lists none of the present replicas, because it may list a new one.
+ReplicaWatch::ReplicaWatch(const HandshakeResult& handshake, const AdmissionOptions& options)
+    : mode_(ModeForServer(handshake, options)),
+      replica_timeout_(handshake.replica_timeout),
+      replica_buffer_bytes_(handshake.replica_buffer_bytes),
+      style_(options.setting_style) {
+  if (!is_on()) return;
   overlap_ = std::min(AllowedOverlap(handshake, options), kLongestWatchedOverlap);
-  if (IsWatchDeclined(handshake, options)) return;
-  is_on_ = true;
-  may_look_ = !handshake.info.cluster;
+  mode_ = ModeForClient(handshake, options);
+  if (!is_on()) return;
+  may_look_ = !handshake.info.cluster && !handshake.group;
   state_ = WatchState::kUnchecked;
   due_at_ = kLongAgo;
-  const int covered = ReplicasCoveredBySettings(handshake, options);
-  if (covered >= handshake.replica_count()) covered_replicas_ = covered;
 }
 
 void ReplicaWatch::StartCheck(TimePoint now) {
@@ -94,7 +94,6 @@ void ReplicaWatch::StartCheck(TimePoint now) {
   is_check_pending_ = true;
   sent_at_ = now;
   sent_ = std::exchange(next_, Request::kCheck);
-  if (sent_ == Request::kCheck && covered_replicas_ > 0) sent_ = Request::kPeek;
   // A new connection shows where the address leads, so it would waste a turn.
   const bool stays_connected = !is_first_check_ && now <= watched_until_;
   if (sent_ == Request::kCheck && may_look_ && stays_connected) sent_ = Request::kOfferLook;
@@ -102,12 +101,11 @@ void ReplicaWatch::StartCheck(TimePoint now) {
 
 void ReplicaWatch::WriteArguments(ScriptCall& call) const {
   call.Argument(overlap_.count());
+  call.Argument(replica_timeout_.count());
+  call.Argument(replica_buffer_bytes_);
   switch (sent_) {
     case Request::kCheck:
       call.Argument("");
-      break;
-    case Request::kPeek:
-      call.Argument("peek");
       break;
     case Request::kOfferLook:
       call.Argument("look");
@@ -125,17 +123,11 @@ void ReplicaWatch::WriteArguments(ScriptCall& call) const {
 ReplicaWatch::Action ReplicaWatch::OnAnswer(ReplyView answer) {
   const bool has_found_other_master =
       sent_ == Request::kReportOtherMaster || next_ == Request::kReportOtherMaster;
-  if (!is_on_ || has_found_other_master) return FinishCheck(Action::kNone);
+  if (!is_on() || has_found_other_master) return FinishCheck(Action::kNone);
 
   const std::string_view verdict = answer.at(WatchReply::kVerdict).text();
-  const int expected = ParseReplicaCount(answer.at(WatchReply::kExpected));
-  // A master that has dropped its silent replicas may only seem to obey F1 (F17).
-  const int covered = std::exchange(covered_replicas_, 0);
-  if (covered > 0 && covered >= expected && verdict != "REPLACED") {
-    is_on_ = false;
-    state_ = WatchState::kCounts;
-    return FinishCheck(Action::kNone);
-  }
+  const bool is_refusal = verdict == "CUT" || verdict == "REPLACED";
+  has_only_refused_ = is_refusal && has_only_refused_.value_or(true);
 
   // A client that was suspended has missed its turns to look, and may be the last one on a replaced
   // master. A new connection shows where the address leads before any lock is requested (F15).
@@ -165,7 +157,8 @@ ReplicaWatch::Action ReplicaWatch::OnAnswer(ReplyView answer) {
   }
   error_.reset();
   is_replaced_ = verdict == "REPLACED";
-  replicas_ = {.expected = expected, .heard = ParseReplicaCount(answer.at(WatchReply::kHeard))};
+  replicas_ = {.expected = ParseReplicaCount(answer.at(WatchReply::kExpected)),
+               .heard = ParseReplicaCount(answer.at(WatchReply::kHeard))};
 
   // A new connection waits for its second verdict, so that the client does not reconnect in a loop.
   if (is_replaced_ && !is_first_check_) return FinishCheck(Action::kReconnect);
@@ -185,7 +178,7 @@ ReplicaWatch::Action ReplicaWatch::FinishCheck(Action action) {
   is_check_pending_ = false;
   is_first_check_ = false;
   const bool has_reported = std::exchange(sent_, Request::kCheck) == Request::kReportOtherMaster;
-  if (!is_on_ || has_reported) due_at_ = kNever;
+  if (!is_on() || has_reported) due_at_ = kNever;
   if (next_ != Request::kCheck) due_at_ = kLongAgo;
   return has_reported ? Action::kReconnect : action;
 }
@@ -212,7 +205,7 @@ void ReplicaWatch::ExpireVerdict(TimePoint now) {
 }
 
 void ReplicaWatch::OnOtherMaster(const ServerInfo& other) {
-  Assert(is_on_, "only a watch that is on makes the client look");
+  Assert(is_on(), "only a watch that is on makes the client look");
   found_id_ = other.previous_replication_id;
   next_ = Request::kReportOtherMaster;
   is_replaced_ = true;
@@ -248,7 +241,9 @@ NodeProblem ReplicaWatch::Problem() const {
          "because it would grant locks again after an hour",
          "Otherwise, bring the replicas back: locks resume as soon as it hears at least half",
          "To go on without the replicas, make sure that none was promoted, and then run "
-         "`holdfast reconfigure` with the same settings as the clients"});
+         "`holdfast reconfigure` with the same settings as the clients",
+         "To accept two holders after such a failover and never stop for replicas, set " +
+             AcknowledgementOf(WarningKind::kLostReplicas, style_)});
   }
   return problem;
 }

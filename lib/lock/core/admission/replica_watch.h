@@ -8,6 +8,8 @@
 #ifndef HOLDFAST_LOCK_CORE_ADMISSION_REPLICA_WATCH_H_
 #define HOLDFAST_LOCK_CORE_ADMISSION_REPLICA_WATCH_H_
 
+#include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -39,10 +41,13 @@ class ReplicaWatch {
 
   // A watch that is off.
   ReplicaWatch() = default;
-  // A watch for a new connection. In the cases of F17, it is off, or ends with its first answer.
+  // A watch for a new connection. In the cases of F17, it is off.
   ReplicaWatch(const HandshakeResult& handshake, const AdmissionOptions& options);
 
   WatchState state() const { return state_; }
+  std::optional<WatchMode> mode() const { return mode_; }
+  // Whether the connection has had verdicts, and none of them has let the master count.
+  bool has_only_refused() const { return has_only_refused_.value_or(false); }
   // Whether a verdict has run out, and the next check has no answer yet.
   bool is_renewing() const { return state_ == WatchState::kUnchecked && !is_first_check_; }
   // When the present verdict runs out, or kNever unless the master counts because of one.
@@ -74,28 +79,31 @@ class ReplicaWatch {
 
  private:
   // The values of watch.lua's argument `action`.
-  enum class Request { kCheck, kPeek, kOfferLook, kReportOtherMaster, kForget };
+  enum class Request { kCheck, kOfferLook, kReportOtherMaster, kForget };
 
+  bool is_on() const { return mode_ == WatchMode::kOn; }
   void Count(TimePoint valid_until, TimePoint due_at);
   void Refuse(TimePoint due_at);
   // Ends the pending call, after its answer has set the state. Returns `action`, unless the call
   // has reported another master.
   Action FinishCheck(Action action);
 
+  std::optional<WatchMode> mode_;            // Nullopt without a connection.
+  std::chrono::seconds replica_timeout_{0};  // These two are explained in HandshakeResult.
+  std::int64_t replica_buffer_bytes_ = 0;
+  SettingStyle style_ = SettingStyle::kMembers;
   // The time within which the client must stop using a replaced master. It is 0 if no client
   // watches this server.
   milliseconds overlap_{0};
-  bool is_on_ = false;
-  bool may_look_ = false;  // False for a seat, whose master is not found through one address.
-  // If the server seems to obey F1, until the first answer: up to how many replicas that is true.
-  int covered_replicas_ = 0;
+  bool may_look_ = false;  // False for a seat or a Sentinel group, which have no single address.
 
   WatchState state_ = WatchState::kCounts;
   TimePoint valid_until_ = kNever;
   TimePoint watched_until_ = kNever;  // A check after this time follows a gap in the watch.
   WatchedReplicas replicas_;
-  bool is_replaced_ = false;          // Some client has found another master at the address.
-  std::optional<NodeProblem> error_;  // Why the latest call has failed.
+  std::optional<bool> has_only_refused_;  // Nullopt before the first verdict.
+  bool is_replaced_ = false;              // Some client has found another master at the address.
+  std::optional<NodeProblem> error_;      // Why the latest call has failed.
 
   bool is_check_pending_ = false;
   bool is_first_check_ = true;  // No call has ended on this connection yet.

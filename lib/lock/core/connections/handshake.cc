@@ -4,7 +4,9 @@
 #include <iterator>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/str_split.h"
 #include "base/text.h"
 #include "lock/core/connections/refusals.h"
 #include "lock/core/connections/seats.h"
@@ -36,9 +38,11 @@ struct HandshakeStep {
     kCommandStats,        // INFO commandstats
     kGetFsync,            // CONFIG GET *appendfsync*
     kGetMinReplicas,      // CONFIG GET min-replicas-*
+    kGetReplicaLimits,    // CONFIG GET for each setting by which a master drops a replica.
     kGetIoThreads,        // CONFIG GET io-threads
     kGetNodeTimeout,      // CONFIG GET cluster-node-timeout
     kClusterSlots,        // CLUSTER SLOTS
+    kSlotMigrations,      // CLUSTER INFO
     kTestScript,          // A script with keys in three hash slots.
     kCheckScriptsCached,  // EVALSHA of the script that is loaded last, to see if all are cached.
     kSetClientName,       // CLIENT SETNAME
@@ -117,6 +121,10 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
   PushCommand(pipeline, HandshakeStep::kGetFsync, deadline, {"CONFIG", "GET", "*appendfsync*"});
   PushCommand(pipeline, HandshakeStep::kGetMinReplicas, deadline,
               {"CONFIG", "GET", "min-replicas-*"});
+  // Redis 6 takes only one name in each command.
+  for (const char* name : {"repl-timeout", "tcp-keepalive", "client-output-buffer-limit"}) {
+    PushCommand(pipeline, HandshakeStep::kGetReplicaLimits, deadline, {"CONFIG", "GET", name});
+  }
   if (is_seat) {
     PushCommand(pipeline, HandshakeStep::kGetNodeTimeout, deadline,
                 {"CONFIG", "GET", "cluster-node-timeout"});
@@ -147,7 +155,12 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline
   }
   ReadReply(tag, reply);
   if (state_ != State::kUnderWay) return state_;
-  if (tag == HandshakeStep::kClusterSlots) AskForScripts(pipeline);
+  if (tag == HandshakeStep::kClusterSlots) {
+    if (result_.info.replicas > result_.info.listed_replicas) {
+      PushCommand(pipeline, HandshakeStep::kSlotMigrations, deadline_, {"CLUSTER", "INFO"});
+    }
+    AskForScripts(pipeline);
+  }
   const Tag last_step =
       has_scripts_ ? HandshakeStep::kCheckScriptsCached : HandshakeStep::kLoadLastScript;
   if (tag == last_step) {
@@ -193,12 +206,18 @@ void Handshake::ReadReply(Tag tag, ReplyView reply) {
     ReadFsyncSettings(reply);
   } else if (tag == HandshakeStep::kGetMinReplicas) {
     ReadMinReplicas(reply);
+  } else if (tag == HandshakeStep::kGetReplicaLimits) {
+    ReadReplicaLimits(reply);
   } else if (tag == HandshakeStep::kGetIoThreads) {
     ReadIoThreads(reply);
   } else if (tag == HandshakeStep::kGetNodeTimeout) {
     ReadClusterNodeTimeout(reply);
   } else if (tag == HandshakeStep::kClusterSlots) {
     ReadClusterSlots(reply);
+  } else if (tag == HandshakeStep::kSlotMigrations) {
+    // Redis 8 counts the connections of its one migration as replicas, and does not list them.
+    const bool migrates = reply.text().contains("cluster_slot_migration_active_tasks:1");
+    if (migrates) result_.info.replicas = result_.info.listed_replicas;
   } else if (tag == HandshakeStep::kTestScript) {
     result_.needs_one_slot = reply.is_error() && IsCrossSlot(reply.text());
     result_.denies_exists = reply.is_error();
@@ -225,6 +244,29 @@ void Handshake::ReadMinReplicas(ReplyView reply) {
   const int lag_s = ParseNumber<int>(ConfigValue(reply, "min-replicas-max-lag")).value_or(0);
   const milliseconds lag = lag_s > 0 ? std::chrono::seconds(lag_s) : kDefaultMaxReplicaLag;
   result_.overlap = std::min(lag, milliseconds(kMaxSettingDurationMs)) + kLagCheckDelay;
+}
+
+// Reads whichever of these settings the reply has. They arrive in this order.
+void Handshake::ReadReplicaLimits(ReplyView reply) {
+  using std::chrono::seconds;
+  const seconds timeout(ParseNumber<int>(ConfigValue(reply, "repl-timeout")).value_or(0));
+  if (timeout > seconds(0)) result_.replica_timeout = timeout;
+  // After this idle time, Linux sends three probes, a third of that time apart, and then gives up.
+  const seconds idle(ParseNumber<int>(ConfigValue(reply, "tcp-keepalive")).value_or(0));
+  if (idle > seconds(0)) {
+    result_.replica_timeout =
+        std::min(result_.replica_timeout, idle + 3 * std::max(idle / 3, seconds(1)));
+  }
+  // Each class of clients has a hard limit, a soft limit and a time. A limit of 0 is off.
+  const std::vector<std::string> words =
+      absl::StrSplit(ToAbsl(ConfigValue(reply, "client-output-buffer-limit")), ' ');
+  for (std::size_t i = 0; i + 2 < words.size(); ++i) {
+    if (words[i] != "slave" && words[i] != "replica") continue;
+    const std::int64_t half_hard = ParseNumber<std::int64_t>(words[i + 1]).value_or(0) / 2;
+    const std::int64_t soft = ParseNumber<std::int64_t>(words[i + 2]).value_or(0);
+    const auto [lower, higher] = std::minmax(half_hard, soft);
+    result_.replica_buffer_bytes = lower > 0 ? lower : higher;
+  }
 }
 
 // If CONFIG GET does not show io-threads, the value from INFO stays.

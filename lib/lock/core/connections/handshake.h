@@ -34,6 +34,10 @@ bool IsCrossSlot(std::string_view error_reply);
 // The default cluster-node-timeout of Redis, for servers that do not report theirs.
 inline constexpr milliseconds kDefaultNodeTimeout{15'000};
 
+// For how long a client uses the master of a Sentinel group after it has asked the Sentinels, and a
+// majority has named that master (F8).
+inline constexpr milliseconds kGroupLease{6'000};
+
 // Returns the cluster-node-timeout to rely on. Either value is 0 if it is unknown. If they differ,
 // the longer one is used, which can only cost time.
 inline milliseconds NodeTimeout(milliseconds configured, milliseconds reported) {
@@ -87,6 +91,10 @@ struct HandshakeResult {
   // If the host name has several IP addresses: one for each distinct master that they lead to.
   std::vector<std::string> master_addresses = {};
   std::vector<std::string> unchecked_addresses = {};  // As in NodeStatus.
+  // The server may drop a replica that has been silent for this long, or is this many bytes behind
+  // (F14). The defaults are those of Redis. A buffer of 0 has no limit.
+  std::chrono::seconds replica_timeout{60};
+  std::int64_t replica_buffer_bytes = 64 << 20;
 };
 
 // Says that the node filter excludes the master of a seat. The client still connects to that server
@@ -136,6 +144,7 @@ class Handshake {
   void ReadInfo(ReplyView reply);
   void ReadFsyncSettings(ReplyView reply);
   void ReadMinReplicas(ReplyView reply);
+  void ReadReplicaLimits(ReplyView reply);
   void ReadIoThreads(ReplyView reply);
   void ReadClusterNodeTimeout(ReplyView reply);
   void ReadClusterSlots(ReplyView reply);

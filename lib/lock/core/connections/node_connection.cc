@@ -38,6 +38,15 @@ bool IsSlotUnavailableHere(Redirect::Kind kind) {
          kind != Redirect::Kind::kTryAgain;
 }
 
+// Returns for how long clients may use a group's master after a successor has been found.
+milliseconds OverlapInGroup(const HandshakeResult& master) {
+  if (!master.info.needs_replicas) return kGroupLease;
+  // `overlap` is how long this master accepts writes after losing its replicas. The SilenceWatch
+  // does not notice if it freezes for up to half that time. On resuming, the master takes its
+  // replicas' old acknowledgments for new ones, and accepts writes for a whole `overlap` more (F7).
+  return std::max(kGroupLease, master.overlap + master.overlap / 2);
+}
+
 // Returns how a node counts in a quorum when the search for its server has failed with `error`.
 Vote VoteForLocatorError(const absl::Status& error) {
   if (absl::IsPermissionDenied(error) || absl::IsUnauthenticated(error)) return Vote::kDenied;
@@ -45,29 +54,6 @@ Vote VoteForLocatorError(const absl::Status& error) {
 }
 
 }  // namespace
-
-std::string SentinelGroupRefusal(const HandshakeResult& master) {
-  Assert(master.group.has_value(), "the master belongs to a Sentinel group");
-  const ServerInfo& info = master.info;
-  const int servers = std::max(master.group->servers, 1 + info.replicas);
-  const int needed = std::max(servers / 2, 1);
-  if (master.enforced_min_replicas() >= needed) return "";
-  const std::string setting = absl::StrCat("min-replicas-to-write ", needed);
-  if (servers == 1) {
-    return "the group has no replica: add two, and set " + setting +
-           " on all servers; or use the server's own URL, without Sentinel";
-  }
-  if (info.needs_replicas && !master.min_replicas) {
-    return absl::StrCat("a group of ", servers, " servers needs ", setting,
-                        " or more, which cannot be checked without CONFIG GET: allow +config|get");
-  }
-  const bool counts_disconnected_servers = servers > 1 + info.replicas;
-  return absl::StrCat(
-      "the master would go on writing after a fail-over, so a lock could have two holders: set ",
-      setting, " and min-replicas-max-lag 2 on all ", servers, " servers of the group",
-      counts_disconnected_servers ? " (if some are gone for good, SENTINEL RESET forgets them)"
-                                  : "");
-}
 
 NodeConnection::NodeConnection(int node, std::string_view tag, ConnectionPolicy policy, Io io,
                                Listener& listener)
@@ -211,12 +197,6 @@ void NodeConnection::ConfirmMaster(const HandshakeResult& handshake) {
           {Vote::kDown, std::string(found.status().message()), detail::CauseOf(found.status())});
       return;
     }
-    // Each attempt reads the settings again, so a running client recovers when they are corrected.
-    std::string refusal = SentinelGroupRefusal(handshake);
-    if (!refusal.empty()) {
-      link->Fail({Vote::kRefused, std::move(refusal)});
-      return;
-    }
     self->BecomeReady(handshake);
   };
   io_.locator->Locate(link_->connect_deadline(), std::move(on_confirmed));
@@ -246,12 +226,8 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
     silence_watch_.emplace(reported.count() > 0 ? reported : policy_.cluster_node_timeout,
                            opened_at_);
   } else if (group_) {
-    // `overlap` is how long a master accepts writes after losing its replicas. The SilenceWatch
-    // does not notice if the master freezes for up to half that time. On resuming, the master takes
-    // its replicas' old acknowledgments for new ones, and accepts writes for a whole `overlap`
-    // more. So quarantines must allow for the sum, 1.5 times `overlap` (F7).
     silence_watch_.emplace(handshake.overlap, opened_at_);
-    handshake.overlap += handshake.overlap / 2;
+    handshake.overlap = OverlapInGroup(handshake);
   } else {
     consecutive_failures_ = quick_server_changes_;
   }
@@ -365,7 +341,7 @@ void NodeConnection::OnErrorReply(std::string_view error) {
 
 void NodeConnection::ScheduleServerCheck() {
   TimePoint due = std::min({next_identity_check_at_, next_guard_touch_at_, next_filter_check_at_});
-  if (silence_watch_) due = std::min(due, silence_watch_->next_due_at());
+  if (silence_watch_) due = std::min({due, silence_watch_->next_due_at(), LeaseEnd()});
   io_.alarm->Set(due - Now(), [self = shared_from_this(), link = link_] {
     if (self->link_ == link && self->state_ == State::kReady) self->CheckServer();
   });
@@ -382,10 +358,8 @@ void NodeConnection::CheckServer() {
       return;
     }
   }
-  if (silence_watch_ && now >= silence_watch_->next_due_at()) {
-    if (EndIfStale()) return;
-    SendPing(now);
-  }
+  if (EndIfStale()) return;
+  if (silence_watch_ && now >= silence_watch_->next_due_at()) SendPing(now);
   if (now >= next_identity_check_at_) {
     SendOwnCommand(kServerIdentityTag, {{"INFO"}}, now);
     next_identity_check_at_ = now + policy_.identity_interval;
@@ -420,9 +394,15 @@ void NodeConnection::AdoptEvictionPolicy(const ServerInfo& info) {
 bool NodeConnection::EndIfStale() {
   if (!silence_watch_) return false;
   const TimePoint now = Now();
-  if (!silence_watch_->IsStale(now)) return false;
-  DisconnectSoon({Vote::kDown, "silent for " + FormatDuration(silence_watch_->SilenceAt(now))},
-                 /*retry_at_once=*/false);
+  if (silence_watch_->IsStale(now)) {
+    Reconnect({Vote::kDown, "silent for " + FormatDuration(silence_watch_->SilenceAt(now))});
+    return true;
+  }
+  if (now < LeaseEnd()) return false;
+  const std::string failure = io_.locator->last_failure();
+  Reconnect({Vote::kDown,
+             absl::StrCat("the Sentinels have not named it as the master for ",
+                          FormatDuration(kGroupLease), failure.empty() ? "" : ": ", failure)});
   return true;
 }
 

@@ -25,10 +25,6 @@
 
 namespace holdfast::core {
 
-// Returns why the master of a Sentinel group is refused as a voter, or an empty text. It is refused
-// if its settings would let it go on writing after a fail-over (F8). `master.group` must be set.
-std::string SentinelGroupRefusal(const HandshakeResult& master);
-
 // The settings of a NodeConnection.
 struct ConnectionPolicy {
   std::string client_name = {};  // The connection's name in CLIENT LIST, or empty for none.
@@ -54,6 +50,7 @@ struct ConnectionPolicy {
 //   - Its server becomes a replica, because the address may lead to another server by then.
 //   - Another server answers on it, which happens if a proxy has kept the connection open.
 //   - The master of a cluster slot or a Sentinel group has been silent too long (see SilenceWatch).
+//   - No majority of a group's Sentinels has named the server for kGroupLease.
 //   - The node filter has changed its answer about the server.
 //   - Its host name turns out to lead to several masters, or no longer does (see NameCheck).
 //   - The owner calls Reconnect().
@@ -132,7 +129,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
     return link_->address();
   }
 
-  // Returns whether the server has been silent for too long, and if so, closes the socket soon.
+  // Returns whether the server may have been replaced, because it has been silent for too long or
+  // its Sentinels have not named it lately. If so, closes the socket soon.
   bool EndIfStale();
 
   // Finds out on a second socket whether the node's address leads to another master by now.
@@ -167,6 +165,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   bool is_seat() const { return !guard_key_.empty(); }
   // Whether the node is a cluster slot or a Sentinel group, whose master may change at any time.
   bool may_change_server() const { return is_seat() || group_.has_value(); }
+  // When a connected master must no longer be used, unless its Sentinels name it again (F8).
+  TimePoint LeaseEnd() const { return group_ ? link_->named_master_at() + kGroupLease : kNever; }
 
   void CheckInvariants() const;
 

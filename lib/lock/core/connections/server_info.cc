@@ -145,7 +145,7 @@ void ApplyInfoLine(const Line& line, ServerInfo& into) {
   } else if (IsRdbBackupClient(line)) {
     into.replicas = std::max(into.replicas - 1, 0);
   } else if (IsReplicaWithLag(line)) {
-    into.lists_replicas = true;
+    ++into.listed_replicas;
   } else if (line.key == "min_slaves_good_slaves") {
     into.needs_replicas = true;
   } else if (line.key == "redis_version") {
@@ -163,10 +163,10 @@ void ApplyInfoLine(const Line& line, ServerInfo& into) {
 
 // The name of each WarningKind, in that order. Users' configurations contain these names, so they
 // must never change.
-constexpr const char* kWarningNames[] = {"eviction",        "fail-over",        "few-sentinels",
-                                         "guard-size",      "hidden-fail-over", "io-threads",
-                                         "key-prefix",      "node-filter",      "persistence",
-                                         "several-masters", "shared-master"};
+constexpr const char* kWarningNames[] = {"eviction",    "fail-over",        "few-sentinels",
+                                         "guard-size",  "hidden-fail-over", "io-threads",
+                                         "key-prefix",  "lost-replicas",    "node-filter",
+                                         "persistence", "several-masters",  "shared-master"};
 
 }  // namespace
 

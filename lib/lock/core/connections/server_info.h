@@ -38,7 +38,7 @@ struct ServerInfo {
   bool cluster = false;               // The server is a node of a Redis Cluster.
   bool sentinel = false;              // The server is a Sentinel, which has no keys.
   int replicas = 0;                   // How many replicas are connected.
-  bool lists_replicas = false;        // INFO shows the port and the lag of a replica.
+  int listed_replicas = 0;            // For how many of them INFO shows the port and the lag.
   bool needs_replicas = false;        // min-replicas-to-write and min-replicas-max-lag are above 0.
   int major_version = 0;              // From `redis_version`, which Valkey reports too.
   bool valkey = false;                // The server is Valkey, not Redis.
@@ -72,6 +72,7 @@ enum class WarningKind {
   kHiddenFailOver,  // A proxy, or the lack of a run_id, may be hiding restarts and fail-overs.
   kIoThreads,       // I/O threads may acknowledge a write before its fsync.
   kKeyPrefix,       // Other clients use another key prefix.
+  kLostReplicas,    // The master has lost its replicas, one of which may have replaced it.
   kNodeFilter,      // The filtered quorum is no majority of the listed servers.
   kPersistence,     // A kept lock would not survive a crash of its only server.
   kSeveralMasters,  // One host name leads to several masters.

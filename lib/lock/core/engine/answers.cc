@@ -211,7 +211,8 @@ Answer ParseSafeguards(const Round& /*round*/, ReplyView reply) {
                             .has_backlog = reply.at(4).integer() == 1,
                             .replication_id = reply.at(5).text(),
                             .offset = reply.at(6).integer(),
-                            .copied_offset = reply.at(7).integer()};
+                            .copied_offset = reply.at(7).integer(),
+                            .awaits_file = reply.at(8).integer() == 1};
 }
 
 Answer ParseExtend(const Round&, ReplyView reply) {

@@ -90,6 +90,7 @@ struct Safeguards {
   std::string_view replication_id;
   std::int64_t offset;
   std::int64_t copied_offset;
+  bool awaits_file;
 };
 
 }  // namespace answer

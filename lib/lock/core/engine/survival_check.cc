@@ -20,8 +20,8 @@ NextAction FailSurvivalCheck(const Acquisition& call) {
     return NextAction::Fail(Failure::Kind::kMisconfigured,
                             "the server cannot keep a lock for that long");
   }
-  if (progress.lacks_replicas) {
-    return NextAction::Fail(Failure::Kind::kNoQuorum, "too few replicas can keep the lock");
+  if (progress.lacks_copy) {
+    return NextAction::Fail(Failure::Kind::kNoQuorum, "the server cannot keep the lock yet");
   }
   return NextAction::Fail(FailureKindOf(call.round->votes));
 }
@@ -45,7 +45,7 @@ bool SurvivalCheck::HasOneServer() const {
 }
 
 Round& SurvivalCheck::NewRoundBeforeAttempt(Acquisition& call, Lease& no_lock) {
-  call.survival.lacks_replicas = false;
+  call.survival.lacks_copy = false;
   Round& round = rounds_.New(RequestKind::kCheckSurvival, no_lock, call.deadline);
   Rounds::AwaitFirstConnects(round, call.started_at, call.deadline);
   return round;
@@ -57,7 +57,7 @@ Round& SurvivalCheck::NewFirstRound(Acquisition& call, TimePoint now) {
 }
 
 Round& SurvivalCheck::NewFurtherRound(Acquisition& call, TimePoint now) {
-  call.survival.lacks_replicas = false;
+  call.survival.lacks_copy = false;
   call.survival.has_waited = true;
   return rounds_.New(RequestKind::kCheckSurvival, call.round->lease(), context_.Deadline(now));
 }
@@ -79,7 +79,7 @@ void SurvivalCheck::CastVote(Round& round, int node, const answer::Safeguards& s
     progress.is_refused = true;
     round.votes.Cast(node, *std::move(risk));
   } else if (std::optional<NodeProblem> lag = LagOf(safeguards, progress)) {
-    progress.lacks_replicas = true;
+    progress.lacks_copy = true;
     round.votes.Cast(node, *std::move(lag));
   } else {
     round.votes.Cast(node, Vote::kGranted);
@@ -95,7 +95,7 @@ std::optional<NodeProblem> SurvivalCheck::RiskOf(const answer::Safeguards& safeg
     risks.remedies.push_back("To accept this risk, set " +
                              AcknowledgementOf(kind, options.setting_style));
   };
-  if (NeedsReplica(safeguards) && !safeguards.expects_replica) {
+  if (NeedsReplica(safeguards) && !safeguards.expects_replica && !safeguards.awaits_file) {
     add(WarningKind::kPersistence, "it has neither an append-only file nor a replica",
         "Set appendonly yes, also in the server's configuration file, or add a replica that takes "
         "over after a crash");
@@ -115,6 +115,12 @@ std::optional<NodeProblem> SurvivalCheck::LagOf(const answer::Safeguards& safegu
   const bool is_behind = safeguards.replicas > 0 && !AcceptsFailovers() &&
                          safeguards.copied_offset < progress.needed_offset;
   if (!is_behind && !NeedsReplica(safeguards)) return std::nullopt;
+  if (!is_behind && safeguards.awaits_file) {
+    return AdvisedProblem(
+        Vote::kError,
+        "it is still writing its first append-only file, so a crash could end a kept lock",
+        {"Try again when INFO shows that no rewrite of that file is in progress or scheduled"});
+  }
   NodeProblem problem = AdvisedProblem(
       Vote::kError,
       "fewer than half of its replicas are online and up to date, so a crash could end a kept lock",
@@ -133,7 +139,7 @@ bool SurvivalCheck::NeedsReplica(const answer::Safeguards& safeguards) const {
 }
 
 bool SurvivalCheck::AcceptsFailovers() const {
-  return HasAcknowledged(WarningKind::kFailOver) || nodes_.admission().TrustsFailover(0);
+  return HasAcknowledged(WarningKind::kLostReplicas) || nodes_.admission().TrustsFailover(0);
 }
 
 bool SurvivalCheck::HasAcknowledged(WarningKind kind) const {
@@ -158,7 +164,7 @@ NextAction SurvivalCheck::Decide(Acquisition& call, TimePoint now) {
     // A last extension makes up for the kept time and the validity that the wait has taken.
     return {progress.has_waited ? NextAction::Step::kKeepAgain : NextAction::Step::kProceed};
   }
-  if (!progress.lacks_replicas || now >= progress.waits_until) {
+  if (!progress.lacks_copy || now >= progress.waits_until) {
     progress.awaits_release_until = context_.Deadline(now);
     return FailSurvivalCheck(call);
   }

@@ -39,7 +39,7 @@ class SurvivalCheck {
   bool HasOneServer() const;
   // Returns the risks that an operator must remove or acknowledge, or else nullopt.
   std::optional<NodeProblem> RiskOf(const answer::Safeguards& safeguards) const;
-  // Returns what the replicas still lack, or else nullopt.
+  // Returns what the replicas or the append-only file still lack, or else nullopt.
   std::optional<NodeProblem> LagOf(const answer::Safeguards& safeguards,
                                    const SurvivalProgress& progress) const;
   // Whether nothing but a replica could preserve the lock, and the user has not accepted that.

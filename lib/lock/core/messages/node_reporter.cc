@@ -105,6 +105,11 @@ std::vector<NodeStatus> NodeReporter::Statuses(TimePoint now, bool heeds_risks) 
     status.failover = FailoverCostOf(node);
     status.watched_replicas = watches_[node].replicas();
     if (!connected_.test(node)) continue;
+    status.replica_watch = watches_[node].mode();
+    const bool is_blind = !status.watched_replicas && !IsWatchPossible(admission_, node);
+    if (is_blind && status.replica_watch == WatchMode::kOn) {
+      status.replica_watch = WatchMode::kHiddenReplicas;
+    }
     const ServerInfo& info = admission_.server_info(node);
     status.may_restart_empty = !info.aof && !status.failover;
     status.hides_replication = !info.shows_promotions;

@@ -76,7 +76,9 @@ Explanation UnlistedSentinelsWarning(const GroupView& group) {
   return {"the client lists only " + std::to_string(group.named_sentinels) + " of its " +
               std::to_string(group.sentinels) +
               " Sentinels, which may keep reporting the old master if they are cut off",
-          {"List all Sentinels (dead Sentinels count until SENTINEL RESET)"}};
+          {"List all Sentinels (dead Sentinels count until SENTINEL RESET)",
+           "If you cannot, set min-replicas-to-write on all servers (docs/advanced/servers.md, "
+           "Sentinel)"}};
 }
 
 Explanation IoThreadsWarning() {
@@ -114,13 +116,6 @@ Explanation ExplainRisk(const Admission& admission, int index, WarningKind risk)
   if (risk == WarningKind::kNodeFilter) return NodeFilterWarning(admission.options());
   Assert(risk == WarningKind::kSeveralMasters, "each risk has an explanation");
   return SeveralMastersWarning(admission.node(index).handshake().master_addresses);
-}
-
-// Whether the replica watch protects the node's locks, unless the user has turned it off.
-bool IsWatchPossible(const Admission& admission, int index) {
-  const GuardState& node = admission.node(index);
-  return CanWatchReplicas(node.handshake(), admission.options()) &&
-         !node.answer.is_info_hidden_from_scripts;
 }
 
 // Warns if the user trusts failovers, but the node is a seat or a Sentinel group.
@@ -243,9 +238,15 @@ std::string PrefixWarning(const Admission& admission, int index) {
       .line();
 }
 
+bool IsWatchPossible(const Admission& admission, int index) {
+  const GuardState& node = admission.node(index);
+  return CanWatchReplicas(node.handshake(), admission.options()) &&
+         !node.answer.is_info_hidden_from_scripts;
+}
+
 bool NeedsFailoverDecision(const Admission& admission, int index) {
   const HandshakeResult& handshake = admission.node(index).handshake();
-  if (handshake.info.cluster || IsWatchPossible(admission, index)) return false;
+  if (handshake.info.cluster || handshake.group || IsWatchPossible(admission, index)) return false;
   if (admission.TrustsFailover(index)) return false;
   if (handshake.info.run_id.empty()) return false;  // Its failovers go unnoticed in any case.
   return !IsAcknowledged(WarningKind::kFailOver, admission.options().acknowledged_warnings) &&

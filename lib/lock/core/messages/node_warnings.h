@@ -24,6 +24,8 @@ Remedies RemediesForWarnings(const Admission& admission, int node);
 // is only a default. Otherwise returns an empty text.
 std::string PrefixWarning(const Admission& admission, int node);
 
+// Whether the replica watch protects the node's locks, unless the user has turned it off.
+bool IsWatchPossible(const Admission& admission, int node);
 // Whether the warning "fail-over" applies to the node, and trusting failovers would end it.
 bool NeedsFailoverDecision(const Admission& admission, int node);
 // Returns for how long the node's master could still accept writes after a failover has replaced

@@ -116,7 +116,7 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
     problem.vote = Vote::kRefused;
   }
   SetProblem(node, WithUsualRemedies(std::move(problem), style()));
-  admission_.OnDisconnected(node);
+  admission_.OnDisconnected(node, watches_[node].has_only_refused());
   watches_[node] = ReplicaWatch();
   AdoptWatchState(node);
   RecordFirstCheck(node, now);

@@ -78,7 +78,7 @@ UNCHECKED_KEYS = [
 ]
 WARNING_NAMES = [
     "eviction", "fail-over", "few-sentinels", "guard-size", "hidden-fail-over", "io-threads",
-    "key-prefix", "node-filter", "persistence", "several-masters", "shared-master",
+    "key-prefix", "lost-replicas", "node-filter", "persistence", "several-masters", "shared-master",
 ]
 SETTINGS_IN_OTHER_FORMATS = [
     "exclude", "maxTtl", "minTtl", "membership", "newInstallation", "acknowledgedWarnings",

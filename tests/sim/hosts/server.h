@@ -2,17 +2,35 @@
 #ifndef HOLDFAST_TESTS_SIM_HOSTS_SERVER_H_
 #define HOLDFAST_TESTS_SIM_HOSTS_SERVER_H_
 
+#include <algorithm>
 #include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "core/fake_link.h"
 #include "sim/hosts/site.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core::host_sim {
+
+inline std::string InfoLine(const char* key, const absl::AlphaNum& value) {
+  return absl::StrCat(key, ":", value, "\r\n");
+}
+
+inline std::string ReplicaInfoLine(int number, const char* state, std::int64_t offset,
+                                   seconds lag) {
+  return absl::StrCat("slave", number, ":ip=192.0.2.2,port=6379,state=", state, ",offset=", offset,
+                      ",lag=", lag.count(), "\r\n");
+}
+
+inline bool IsWrite(std::string_view command) {
+  constexpr std::string_view kWrites[] = {"DEL",      "HDEL", "HSET", "PEXPIRE", "PEXPIREAT",
+                                          "SETRANGE", "SET",  "ZADD", "ZREM"};
+  return std::ranges::contains(kWrites, command);
+}
 
 // The scripts that clients have called, so that servers can find them by their hashes.
 class CalledScripts {
@@ -47,6 +65,13 @@ struct BasicServer {
     return reply;
   }
 
+  // Whether `other` may still have a holder, while this server grants a lock. A server that grants
+  // one lock would grant any. One that has only extended locks does not count, because this grant
+  // may be an old one.
+  bool GrantsBeside(const BasicServer& other, TimePoint now) const {
+    return &other != this && other.holds > 0 && other.locks_end > now;
+  }
+
   // Returns the bytes of the reply to a command that is none of the CalledScripts.
   std::string Answer(const CommandWords& words, ServerFacts facts) {
     if (words.back() == kReceiptScript.Text()) loaded_in = node.redis().run_id();
@@ -59,8 +84,9 @@ struct BasicServer {
   bool up = true;
   int life = 0;  // Changes whenever the server ends the connections of its clients.
   TimePoint started = {};
-  int holds = 0;               // That clients got from this server.
-  std::string loaded_in = {};  // The run_id under which it got the scripts.
+  int holds = 0;                   // That clients got from this server.
+  TimePoint locks_end = kLongAgo;  // The latest validity that a client has got from this server.
+  std::string loaded_in = {};      // The run_id under which it got the scripts.
 };
 
 }  // namespace holdfast::core::host_sim

@@ -54,7 +54,7 @@ struct Hunt {
 // In memory that all processes see.
 struct Board {
   std::atomic<int> next = 0;
-  Hunt hunts[500];
+  Hunt hunts[600];
 };
 
 using Seeds = std::map<std::string, std::uint64_t, std::less<>>;  // By mutant.

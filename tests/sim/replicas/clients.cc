@@ -9,7 +9,7 @@ namespace {
 EngineOptions EngineOptionsOf(const Settings& settings) {
   EngineOptions options = OptionsForOneNode(settings.max_ttl, kTimeout);
   if (settings.cluster_node_timeout) options.admission.tags = {settings.tag()};
-  if (settings.acknowledges_failover) options.admission.acknowledged_warnings = {"fail-over"};
+  options.admission.acknowledged_warnings = settings.acknowledged_warnings;
   options.admission.trust_failover = settings.trusts_failover;
   if (settings.has_node_filter) options.admission.filtered_out = {"the other server"};
   return options;
@@ -153,8 +153,6 @@ void User::Acquire() {
   engine().Acquire(0, names_, options_, done, site_.now());
 }
 
-// A server that grants one lock would grant any, so no lock of another server may last until then.
-// A new master that has only extended locks does not count, because this grant may be an old one.
 void User::Hold(LeaseId id) {
   Say("gets " + names_.front() + " from " + server().host.name);
   lease_ = id;
@@ -162,7 +160,7 @@ void User::Hold(LeaseId id) {
   ++server().holds;
   ++site_.happenings.acquired;
   for (const Server& other : service_.servers) {
-    if (&other == &server() || other.holds == 0 || other.locks_end <= site_.now()) continue;
+    if (!server().GrantsBeside(other, site_.now())) continue;
     site_.OnSecondHolder("a lock of " + other.host.name + " is valid while " + server().host.name +
                          " grants locks");
   }

@@ -60,6 +60,80 @@ void Failovers::TooFewMinReplicas() {
   Recover();
 }
 
+void Failovers::LoweredMinReplicas() {
+  settings_.min_replicas = (settings_.replicas + 1) / 2;
+  stage_.StartServers();
+  AddOldUsers(settings_.max_ttl);
+  Settle();
+  settings_.min_replicas = 0;
+  Settle();
+  PlayPartition();
+}
+
+// The limits are close to the sizes of the sockets' buffers, so replicas are dropped in turn.
+void Failovers::PartitionUnderLoad() {
+  constexpr std::int64_t kLimit = 4 << 20;
+  const bool has_soft_limit = site_.random.Chance(50);
+  (has_soft_limit ? settings_.soft_limit : settings_.hard_limit) = kLimit;
+  settings_.replicas = site_.random.Chance(50) ? 1 : 3;
+  stage_.StartServers();
+  AddOldUsers(settings_.max_ttl);
+  Settle();
+  CutOffMajority();
+  if (site_.random.Chance(25)) ForgetAcknowledgments();
+  const std::int64_t bytes = kLimit / (1 + site_.random.Below(80));
+  site_.Repeat(old_master().host, 0ms, 100ms, [this, bytes] {
+    if (old_master().host.side == kCutOff) service().WriteToCache(old_master(), bytes);
+  });
+  PromoteBehindCut();
+  AwaitNewMaster();
+  Recover();
+}
+
+void Failovers::PartitionWithShortTimeout() {
+  const int longest_s = site_.random.Chance(50) ? 4 : 15;
+  const seconds time(3 + site_.random.Below(longest_s));
+  if (site_.random.Chance(50)) {
+    settings_.tcp_keepalive = time;
+  } else {
+    settings_.repl_timeout = 2 * time;
+  }
+  site_.random.Chance(50) ? Partition() : PartitionWithCronAlone();
+}
+
+void Failovers::HealedPartition() {
+  stage_.StartServers();
+  AddOldUsers(settings_.max_ttl);
+  Settle();
+  CutOffMajority();
+  PromoteBehindCut();
+  AwaitNewMaster();
+  stage_.AddTaker(kCutOff, settings_.max_ttl);
+  const bool has_unwatching_client = site_.random.Chance(50);
+  if (has_unwatching_client) {
+    site_.is_within_guarantee = false;
+    settings_.acknowledged_warnings = {"lost-replicas"};
+    User& user = stage_.AddTaker(kCutOff, settings_.max_ttl);
+    if (site_.random.Chance(50)) user.habit.name.clear();
+  }
+  Settle();
+
+  const std::string quarantine_end = QuarantineEndOfNewMaster();
+  site_.Say("network", "is whole");
+  for (Server& server : service().servers) server.host.side = kBothSides;
+  service().MoveAddress(kCutOff, *new_master_);
+  service().Follow(old_master(), *new_master_);
+  stage_.AwaitLocks(settings_.quarantine() + 30s);
+  const bool has_second_quarantine = QuarantineEndOfNewMaster() != quarantine_end;
+  if (has_unwatching_client) {
+    site_.findings.Expect(has_second_quarantine, Checker::kExclusion,
+                          "the new master ignores the locks that the old one may have granted");
+  } else {
+    site_.findings.Expect(!has_second_quarantine, Checker::kLiveness,
+                          "one failover costs two quarantines");
+  }
+}
+
 void Failovers::PartitionOfAnHour() {
   stage_.StartServers();
   User& user =
@@ -76,7 +150,7 @@ void Failovers::PartitionOfAnHour() {
 }
 
 void Failovers::PartitionWithoutWatch() {
-  settings_.acknowledges_failover = true;
+  settings_.acknowledged_warnings = {"lost-replicas"};
   site_.is_within_guarantee = false;
   stage_.StartServers();
   AddOldUsers(settings_.max_ttl);
@@ -258,6 +332,18 @@ void Failovers::StartCronOnBothSides(seconds period) {
 
 // Lets the guard reach the replicas, and the clients' timers get a random phase.
 void Failovers::Settle() { stage_.Wait(3s + site_.UpTo(10s)); }
+
+// Leaves the record as version 2.0.0 writes it.
+void Failovers::ForgetAcknowledgments() {
+  RedisModel::Entries entries = old_master().node.redis().entries();
+  std::get<RedisModel::Hash>(entries.at(GuardKeyOf("")).value).erase("acked");
+  old_master().node.redis().Copy(entries);
+}
+
+std::string Failovers::QuarantineEndOfNewMaster() {
+  const RedisModel::Entry& guard = new_master_->node.redis().entries().at(GuardKeyOf(""));
+  return std::get<RedisModel::Hash>(guard.value).at("till");
+}
 
 void Failovers::CutOffMajority() {
   const int majority = settings_.replicas / 2 + 1;

@@ -23,9 +23,17 @@ class Failovers {
   // The old master keeps enough replicas for its min-replicas-to-write, which breaks F1. Once it
   // has dropped the others from its list, it seems to satisfy F1.
   void TooFewMinReplicas();
+  // The master satisfies F1 when the clients connect, and no longer when it is cut off.
+  void LoweredMinReplicas();
+  // The old master drops the silent replicas long before the default of repl-timeout (F14).
+  void PartitionUnderLoad();
+  void PartitionWithShortTimeout();
+  // A client that the old master has only refused must not begin a second quarantine when it comes
+  // to the new master, but one with `lost-replicas` must (F19).
+  void HealedPartition();
   // The old master must refuse for an hour, and no longer (F16).
   void PartitionOfAnHour();
-  // With `fail-over` acknowledged, the checks must find two holders and a doubled run.
+  // With `lost-replicas` acknowledged, the checks must find two holders and a doubled run.
   void PartitionWithoutWatch();
 
   // The promoted replica closes its connection, and the address moves. Old connections stay.
@@ -59,6 +67,8 @@ class Failovers {
   void AddFrozenUsers();
   void StartCronOnBothSides(seconds period);
   void Settle();
+  void ForgetAcknowledgments();
+  std::string QuarantineEndOfNewMaster();
 
   void CutOffMajority();
   void CutOff(int replicas);

@@ -51,8 +51,10 @@ void Keeper::CheckKeptLock() {
   const auto copies = std::ranges::count_if(service_.servers, has_copy);
   // Replicas that have closed their connection no longer count (F14).
   const int replicas = service_.CountOnlineReplicas(master);
-  const bool survives_crash = replicas > 0 ? 2 * copies >= replicas : master.has_append_only_file;
-  site_.findings.Expect(survives_crash && master.policy == "noeviction", Checker::kExclusion,
+  const bool has_file = master.has_append_only_file && !master.is_writing_first_file;
+  const bool survives_crash = replicas > 0 ? 2 * copies >= replicas : has_file;
+  const bool may_evict = master.has_maxmemory && master.policy != "noeviction";
+  site_.findings.Expect(survives_crash && !may_evict, Checker::kExclusion,
                         "a crash or an eviction could end a kept lock");
   site_.findings.Expect(TimeLeftOn(master) > kKeptTime - kKeepersRoundTrips, Checker::kExclusion,
                         "the wait for the replicas has used up kept time");
@@ -88,7 +90,13 @@ void Keepers::LoneServer() {
   keeper.Keep("first", 0s);
   Expect(IsMisconfigured(keeper.Await()), "a server without a file is not misconfigured");
 
-  server.has_append_only_file = true;
+  server.has_append_only_file = server.is_writing_first_file = true;
+  keeper.Keep("early", 0s);
+  Expect(IsNoQuorum(keeper.Await()), "an unwritten file is no temporary problem");
+
+  server.is_writing_first_file = false;
+  server.has_maxmemory = site_.random.Chance(50);
+  if (!server.has_maxmemory) server.policy = "allkeys-lru";
   keeper.Keep("second", 0s);
   Expect(keeper.Await().ok(), "a corrected server is refused");
 
@@ -98,6 +106,7 @@ void Keepers::LoneServer() {
     server.has_append_only_file = false;
   } else {
     server.policy = "allkeys-lru";
+    server.has_maxmemory = true;
   }
   rival.Release();
   Expect(IsMisconfigured(keeper.Await()), "a change during the wait goes unnoticed");

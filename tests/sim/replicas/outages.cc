@@ -25,6 +25,8 @@ void Outages::None() {
 
 void Outages::Restart() {
   constexpr int kCrowd = 15;
+  if (site_.random.Chance(25)) settings_.hard_limit = 0;
+  if (site_.random.Chance(50)) settings_.soft_limit = 0;
   stage_.StartServers();
   AddUsers();
   for (int i = 0; i < kCrowd; ++i) {
@@ -94,7 +96,7 @@ void Outages::FailedLooks() {
 
 void Outages::WithoutWatch() {
   settings_.trusts_failover = site_.random.Chance(50);
-  settings_.acknowledges_failover = !settings_.trusts_failover;
+  if (!settings_.trusts_failover) settings_.acknowledged_warnings = {"lost-replicas"};
   stage_.StartServers();
   AddUsers();
   BeginCalm();
@@ -111,8 +113,6 @@ void Outages::EnoughMinReplicas() {
   BeginCalm();
   RestartReplicas(1, site_.UpTo(20s));
   EndCalm();
-  site_.findings.Expect(service().looks == 0, Checker::kLiveness,
-                        "a client looks although the master satisfies F1");
 }
 
 // --- Locks must resume ------------------------------------------------------------------------

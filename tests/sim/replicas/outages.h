@@ -26,7 +26,7 @@ class Outages {
   void FailedLooks();
   // All replicas fall silent, but the clients have turned the watch off (F17).
   void WithoutWatch();
-  // A replica restarts, but the master satisfies F1, so nobody watches.
+  // A replica restarts, and the master has enough others for its min-replicas-to-write.
   void EnoughMinReplicas();
 
   // In these scenes, locks stop, and must resume.

@@ -49,7 +49,11 @@ constexpr NamedScene kAllScenes[] = {
     {"restart of a master that refuses", &Direct<Outages, &Outages::RestartOfMaster>},
     {"the hour of looks", &Direct<Outages, &Outages::HourOfLooks>},
     {"kept lock on a lone server", &Direct<Keepers, &Keepers::LoneServer>},
-    {"kept lock with missing replicas", &Direct<Keepers, &Keepers::MissingReplicas>}};
+    {"kept lock with missing replicas", &Direct<Keepers, &Keepers::MissingReplicas>},
+    {"min-replicas-to-write is lowered", &Direct<Failovers, &Failovers::LoweredMinReplicas>},
+    {"partition under load", &Direct<Failovers, &Failovers::PartitionUnderLoad>},
+    {"partition with a short timeout", &Direct<Failovers, &Failovers::PartitionWithShortTimeout>},
+    {"healed partition", &Direct<Failovers, &Failovers::HealedPartition>}};
 static_assert(std::size(kAllScenes) == kScenes);
 
 }  // namespace

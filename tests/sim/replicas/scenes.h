@@ -1,4 +1,4 @@
-// The simulator of the replica watch: the real engine, scripts and rules F13 to F17, in scenes from
+// The simulator of the replica watch: the real engine, scripts and rules F13 to F19, in scenes from
 // a seed.
 #ifndef HOLDFAST_TESTS_SIM_REPLICAS_SCENES_H_
 #define HOLDFAST_TESTS_SIM_REPLICAS_SCENES_H_
@@ -11,7 +11,7 @@
 namespace holdfast::core::replica_sim {
 
 // A seed's remainder by this number chooses its scene.
-inline constexpr std::uint64_t kScenes = 33;
+inline constexpr std::uint64_t kScenes = 37;
 
 // As Simulate. Only the seed of the plan counts.
 Outcome Play(const Plan& plan, LuaRunner& lua, Happenings& happenings, std::FILE* trace = nullptr);

@@ -9,17 +9,8 @@ namespace holdfast::core::replica_sim {
 namespace {
 
 constexpr seconds kLongestSync{3};
+constexpr int kLargestSocketBuffer = 4 << 20;
 constexpr std::size_t kIdDigits = 40;
-
-std::string InfoLine(const char* key, const absl::AlphaNum& value) {
-  return absl::StrCat(key, ":", value, "\r\n");
-}
-
-bool IsWrite(std::string_view command) {
-  constexpr std::string_view kWrites[] = {"DEL",      "HDEL", "HSET", "PEXPIRE", "PEXPIREAT",
-                                          "SETRANGE", "SET",  "ZADD", "ZREM"};
-  return std::ranges::count(kWrites, command) > 0;
-}
 
 }  // namespace
 
@@ -80,8 +71,12 @@ void Service::ConnectModel(Server& server) {
   RedisModel& redis = server.node.redis();
   redis.SetReplicationInfo([this, &server] {
     return ReplicationInfo(server) + InfoLine("aof_enabled", server.has_append_only_file ? 1 : 0) +
+           InfoLine("aof_rewrite_in_progress", server.is_writing_first_file ? 1 : 0) +
+           InfoLine("aof_base_size", 0) +
+           InfoLine("maxmemory", server.has_maxmemory ? 1 << 30 : 0) +
            InfoLine("maxmemory_policy", server.policy);
   });
+  redis.CountCommand("config|set");
   redis.SetRefuser([this, &server](std::string_view command, Words) {
     const std::string_view refusal = RefusalOf(server, command);
     if (refusal.empty() && IsWrite(command)) ++server.offset;
@@ -113,6 +108,11 @@ ServerFacts Service::FactsOf(const Server& server) const {
   facts.config = {"cluster-node-timeout",  std::to_string(node_timeout.count()),
                   "min-replicas-to-write", std::to_string(settings_.min_replicas),
                   "min-replicas-max-lag",  std::to_string(settings_.max_lag.count())};
+  facts.config.insert(
+      facts.config.end(),
+      {"repl-timeout", std::to_string(settings_.repl_timeout.count()), "tcp-keepalive",
+       std::to_string(settings_.tcp_keepalive.count()), "client-output-buffer-limit",
+       absl::StrCat("normal 0 0 0 slave ", settings_.hard_limit, " ", settings_.soft_limit, " 0")});
   return facts;
 }
 
@@ -124,9 +124,8 @@ std::string Service::ReplicationInfo(const Server& server) const {
   }
   int number = 0;
   for (const Follower& follower : server.followers) {
-    absl::StrAppend(&info, "slave", number++,
-                    ":ip=192.0.2.2,port=6379,state=", follower.is_online ? "online" : "wait_bgsave",
-                    ",offset=", follower.offset, ",lag=", LagOf(follower).count(), "\r\n");
+    const char* const state = follower.is_online ? "online" : "wait_bgsave";
+    info += ReplicaInfoLine(number++, state, follower.offset, LagOf(follower));
   }
   const std::string& previous = server.previous_replication_id;
   info += InfoLine("master_replid", server.replication_id);
@@ -179,6 +178,7 @@ void Service::OnAcknowledgment(Server& master, Server& replica, int connection,
   if (follower == master.followers.end()) {
     if (!std::exchange(master.has_backlog, true)) BeginHistory(master);
     master.followers.push_back({&replica, connection, now + site_.UpTo(kLongestSync), now});
+    master.followers.back().socket_buffer = site_.random.Below(kLargestSocketBuffer);
     return;
   }
   follower->acknowledged_at = now;
@@ -219,8 +219,21 @@ void Service::DropLostFollowers(Server& master) {
   std::erase_if(master.followers, [&](const Follower& follower) {
     const Server& replica = *follower.replica;
     const bool is_closed = replica.connection != follower.connection;
-    return (is_closed && master.host.Reaches(replica.host)) || LagOf(follower) > kReplTimeout;
+    return (is_closed && master.host.Reaches(replica.host)) || MustDrop(master, follower);
   });
+}
+
+bool Service::MustDrop(const Server& master, const Follower& follower) const {
+  const seconds lag = LagOf(follower);
+  if (lag > settings_.repl_timeout || lag > 2 * settings_.tcp_keepalive) return true;
+  const std::int64_t unsent = master.offset - follower.offset - follower.socket_buffer;
+  const auto exceeds = [unsent](std::int64_t limit) { return limit > 0 && unsent > limit; };
+  return follower.is_online && (exceeds(settings_.hard_limit) || exceeds(settings_.soft_limit));
+}
+
+void Service::WriteToCache(Server& master, std::int64_t bytes) {
+  master.offset += bytes;
+  DropLostFollowers(master);
 }
 
 // --- Operators --------------------------------------------------------------------------------

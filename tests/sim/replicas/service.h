@@ -24,7 +24,8 @@ struct Follower {
   TimePoint synced_at;  // When the replica will have loaded the master's data.
   TimePoint acknowledged_at;
   bool is_online = false;
-  std::int64_t offset = 0;  // The latest that the replica has acknowledged.
+  std::int64_t offset = 0;         // The latest that the replica has acknowledged.
+  std::int64_t socket_buffer = 0;  // So many unacknowledged bytes count towards no limit.
 };
 
 struct Server : BasicServer {
@@ -35,11 +36,12 @@ struct Server : BasicServer {
   std::string previous_replication_id = {};  // master_replid2, or empty.
   int promotion_offset = -1;                 // second_repl_offset
   bool has_backlog = false;
-  std::int64_t offset = 0;  // master_repl_offset, which counts writes instead of bytes.
+  std::int64_t offset = 0;  // master_repl_offset, to which each write of a script adds one byte.
   bool has_append_only_file = false;
+  bool is_writing_first_file = false;
+  bool has_maxmemory = true;
   std::string policy = "noeviction";  // It is only shown: the server evicts nothing.
   std::map<std::string, std::function<void(std::string)>, std::less<>> subscribers = {};
-  TimePoint locks_end = kLongAgo;  // The latest validity that a client has got from this server.
 };
 
 class Service {
@@ -63,6 +65,8 @@ class Service {
   void Kill(Server& server);
   // The server keeps its role and its data.
   void Restart(Server& server);
+  // Another application writes to the master.
+  void WriteToCache(Server& master, std::int64_t bytes);
 
   int CountOnlineReplicas(const Server& master, seconds max_lag = kHour) const;
 
@@ -84,6 +88,7 @@ class Service {
   void SendData(Server& master, Server& replica, int connection);
   void CloseConnection(Server& replica);
   void DropLostFollowers(Server& master);
+  bool MustDrop(const Server& master, const Follower& follower) const;
 
   Site& site_;
   const Settings& settings_;

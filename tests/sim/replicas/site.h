@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "sim/hosts/site.h"
 
@@ -14,7 +15,7 @@ namespace holdfast::core::replica_sim {
 using namespace host_sim;
 
 inline constexpr seconds kHour{3600};
-inline constexpr seconds kReplTimeout{60};  // For so long a silent replica stays listed.
+inline constexpr seconds kReplTimeout{60};  // The default of Redis.
 inline constexpr seconds kTimeout{2};       // Of the clients, for connections and commands.
 
 struct Settings {
@@ -22,9 +23,15 @@ struct Settings {
   int min_replicas = 0;  // W
   seconds max_lag{10};   // L
   seconds max_ttl{30};
+  // By these settings, a master drops a replica. The limits are in bytes, or 0 for none.
+  seconds repl_timeout = kReplTimeout;
+  seconds tcp_keepalive{300};
+  std::int64_t hard_limit = 256 << 20;
+  std::int64_t soft_limit = 64 << 20;
   // If this is set, the master is a cluster's only one, and the clients' node is a seat.
   std::optional<seconds> cluster_node_timeout;
-  bool acknowledges_failover = false;
+  // The next two apply to the clients that start from now on.
+  std::vector<std::string> acknowledged_warnings;
   bool trusts_failover = false;
   bool has_hiding_proxy = false;  // It answers INFO with one run_id, and without replication.
   // Each client's node filter keeps only the one of two listed servers that its address leads to.

@@ -7,6 +7,7 @@ namespace holdfast::core::replica_sim {
 
 Stage::Stage(Site& run, LuaRunner& lua) : site(run), settings(run.settings), lua_(lua) {
   settings.replicas = site.random.Chance(40) ? 1 : 2 + site.random.Below(3);
+  if (site.random.Chance(25)) settings.acknowledged_warnings = {"fail-over"};  // It has no effect.
   if (site.random.Chance(40)) {
     settings.max_lag = seconds(1 + site.random.Below(9));
     settings.max_ttl = seconds(5 + site.random.Below(26));

@@ -1,8 +1,9 @@
 #include "sim/sentinel/group.h"
 
 #include <algorithm>
+#include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "lock/core/key_set.h"
 
 namespace holdfast::core::sentinel_sim {
@@ -19,10 +20,10 @@ Group::Group(Site& site, LuaRunner& lua) : site_(site), settings_(site.settings)
     Server& server = servers.emplace_back(
         Server{{site.NewHost("server " + std::to_string(i)), LuaNode(lua, i + 1)}, master_});
     master_ = &servers.front();
-    server.up = i < settings_.servers - settings_.absent;
-    server.node.redis().SetFollowed(true);
+    server.min_replicas = settings_.min_replicas;
+    ConnectModel(server);
     if (i == 0) server.MarkAsNew(GuardKeyOf(""));
-    if (i > 0 && server.up) master_->acknowledged[server.host.name] = site.now();
+    if (i > 0) master_->acknowledged[server.host.name] = site.now();
     site.Repeat(server.host, site.UpTo(1s), 1s, [this, &server] { Acknowledge(server); });
     site.Repeat(server.host, site.UpTo(1s), 1s, [this, &server] {
       server.good_replicas = CountReplicas(server, settings_.max_lag);
@@ -38,18 +39,33 @@ Group::Group(Site& site, LuaRunner& lua) : site_(site), settings_(site.settings)
 
 // --- Data servers -----------------------------------------------------------------------------
 
-bool Group::NeedsReplicas() const { return settings_.min_replicas > 0 && settings_.max_lag > 0s; }
+void Group::ConnectModel(Server& server) {
+  RedisModel& redis = server.node.redis();
+  redis.SetReplicationInfo([this, &server] { return ReplicationInfo(server); });
+  redis.SetRefuser([this, &server](std::string_view command, Words) -> std::string_view {
+    const bool lacks_replicas = NeedsReplicas(server) && server.good_replicas < server.min_replicas;
+    return lacks_replicas && IsWrite(command) ? "NOREPLICAS Not enough good replicas to write."
+                                              : "";
+  });
+}
+
+bool Group::NeedsReplicas(const Server& server) const {
+  return server.min_replicas > 0 && settings_.max_lag > 0s;
+}
 
 // Redis counts the lag in whole seconds.
+seconds Group::LagSince(TimePoint acknowledged) const {
+  return floor<seconds>(site_.now()) - floor<seconds>(acknowledged);
+}
+
 int Group::CountReplicas(const Server& master, seconds max_lag) const {
   return static_cast<int>(std::ranges::count_if(master.acknowledged, [&](const auto& replica) {
-    return floor<seconds>(site_.now()) - floor<seconds>(replica.second) <= max_lag;
+    return LagSince(replica.second) <= max_lag;
   }));
 }
 
 // The master notes when it reads an acknowledgement, however old that is. It answers with its data,
-// so a replica lacks the writes of up to a second. The master is never told that a replica has
-// left.
+// so a replica lacks the writes of up to a second.
 void Group::Acknowledge(Server& replica) {
   if (!replica.up || replica.master == nullptr) return;
   Server& master = *replica.master;
@@ -64,19 +80,35 @@ void Group::Acknowledge(Server& replica) {
   });
 }
 
+// A replica that changes its role closes its connection, if the network lets it.
+void Group::LeaveMaster(Server& replica) {
+  if (replica.master == nullptr) return;
+  Server& master = *std::exchange(replica.master, nullptr);
+  site_.Send(replica.host, master.host,
+             [&master, &replica] { master.acknowledged.erase(replica.host.name); });
+}
+
+std::string Group::ReplicationInfo(const Server& server) const {
+  std::string info = InfoLine("role", server.master == nullptr ? "master" : "slave");
+  info += InfoLine("connected_slaves", CountReplicas(server, kReplTimeout));
+  if (NeedsReplicas(server)) info += InfoLine("min_slaves_good_slaves", server.good_replicas);
+  int number = 0;
+  for (const auto& [name, time] : server.acknowledged) {
+    const seconds lag = LagSince(time);
+    if (lag <= kReplTimeout) info += ReplicaInfoLine(number++, "online", /*offset=*/0, lag);
+  }
+  info += InfoLine("master_replid", absl::StrFormat("%040d", server.history));
+  info += InfoLine("second_repl_offset", server.promoted.empty() ? "-1" : server.promoted);
+  return info + InfoLine("repl_backlog_active", 1);
+}
+
 ServerFacts Group::FactsOf(const Server& server) const {
-  ServerFacts facts = {.info = "run_id:" + server.node.redis().run_id(), .unix_us = site_.UnixUs()};
-  const auto add = [&](const char* key, const auto& value) {
-    absl::StrAppend(&facts.info, "\r\n", key, ":", value);
-  };
-  add("uptime_in_seconds", ceil<seconds>(site_.now() - server.started).count());
-  add("maxmemory_policy", std::string(NameOf(settings_.policy)));
-  add("role", server.master == nullptr ? "master" : "slave");
-  add("second_repl_offset", server.promoted.empty() ? "-1" : server.promoted);
-  add("connected_slaves", CountReplicas(server, kReplTimeout));
-  if (NeedsReplicas()) add("min_slaves_good_slaves", server.good_replicas);
+  ServerFacts facts = {.info = ReplicationInfo(server), .unix_us = site_.UnixUs()};
+  facts.info += InfoLine("run_id", server.node.redis().run_id());
+  facts.info += InfoLine("uptime_in_seconds", ceil<seconds>(site_.now() - server.started).count());
+  facts.info += InfoLine("maxmemory_policy", std::string(NameOf(settings_.policy)));
   if (settings_.shows_config) {
-    facts.config = {"min-replicas-to-write", std::to_string(settings_.min_replicas),
+    facts.config = {"min-replicas-to-write", std::to_string(server.min_replicas),
                     "min-replicas-max-lag", std::to_string(settings_.max_lag.count())};
   }
   return facts;
@@ -89,14 +121,11 @@ std::string Group::Execute(Server& server, const CommandWords& words) {
   return server.Answer(words, FactsOf(server));
 }
 
-// A real server would refuse only the first write of a script.
 std::string Group::RunScript(Server& server, const Script& script, const CommandWords& words) {
-  if (NeedsReplicas() && server.good_replicas < settings_.min_replicas) {
-    return "-NOREPLICAS Not enough good replicas to write.\r\n";
-  }
   const Reply reply = server.Evaluate(script, words, site_.UnixUs());
-  if (reply.root().is_error()) {
-    site_.findings.Add(Checker::kProtocol, "a script failed: " + std::string(reply.root().text()));
+  const std::string_view text = reply.root().text();
+  if (reply.root().is_error() && !text.starts_with("NOREPLICAS") && !text.starts_with("READONLY")) {
+    site_.findings.Add(Checker::kProtocol, "a script failed: " + std::string(text));
   }
   server.guard_used = site_.now();
   EvictSome(server);
@@ -121,6 +150,7 @@ void Group::EvictSome(Server& server) {
 
 void Group::Follow(Server& server, Server& master) {
   site_.Say(server.host.name, "follows " + master.host.name);
+  LeaveMaster(server);
   server.master = &master;
   server.acknowledged.clear();
   server.good_replicas = 0;
@@ -142,6 +172,7 @@ void Group::RestartEmpty(Server& server) {
   server.started = site_.now();
   server.node.redis().SetStartTime(site_.UnixUs());
   server.promoted.clear();
+  server.history = ++histories_;
   server.acknowledged.clear();
   server.good_replicas = 0;
 }
@@ -151,15 +182,12 @@ void Group::RestartEmpty(Server& server) {
 GroupView Group::ViewOf(const Sentinel& sentinel) const {
   std::uint16_t index = 0;
   while (&servers[index] != sentinel.master) ++index;
-  return {.master = {"server", index},
-          .servers = settings_.servers - settings_.unknown,
-          .sentinels = kSentinels};
+  return {.master = {"server", index}, .sentinels = kSentinels};
 }
 
 std::vector<Server*> Group::ReachedBy(const Sentinel& sentinel) {
   std::vector<Server*> reached;
-  for (int i = 0; i < settings_.servers - settings_.unknown; ++i) {
-    Server& server = servers[i];
+  for (Server& server : servers) {
     const bool answers = server.up && !server.host.frozen && sentinel.host.Reaches(server.host);
     if (answers) reached.push_back(&server);
   }
@@ -202,13 +230,16 @@ void Group::Learn(Sentinel& sentinel, Server& master, int epoch) {
   sentinel.silent_since = kNever;
 }
 
+void Group::Forget(Sentinel& sentinel) { Learn(sentinel, servers.front(), 0); }
+
 void Group::FailOver(Sentinel& leader) {
   std::vector<Server*> replicas = ReachedBy(leader);
   std::erase_if(replicas, [](const Server* server) { return server->master == nullptr; });
   if (replicas.empty()) return;
   ++site_.happenings.faults[Fault::kFailOver];
   master_ = replicas[site_.random.Below(static_cast<int>(replicas.size()))];
-  master_->master = nullptr;
+  LeaveMaster(*master_);
+  master_->history = ++histories_;
   master_->promoted = std::to_string(++epoch_);
   Learn(leader, *master_, epoch_);
 }

@@ -16,6 +16,8 @@ namespace holdfast::core::sentinel_sim {
 struct Server : BasicServer {
   Server* master = nullptr;  // Null if the server is a master.
   std::string promoted = {};
+  int min_replicas = 0;                                // W
+  int history = 0;                                     // Stands for master_replid.
   std::map<std::string, TimePoint> acknowledged = {};  // When the master last read from a replica.
   int good_replicas = 0;                               // As of the last count.
   TimePoint guard_used = {};  // When a command last read or wrote the guard.
@@ -46,18 +48,24 @@ class Group {
   void Follow(Server& server, Server& master);
   void Kill(Server& server);
   void RestartEmpty(Server& server);
+  // The Sentinel restarts with its first configuration, and so names the first master.
+  void Forget(Sentinel& sentinel);
 
   std::deque<Server> servers;
   std::deque<Sentinel> sentinels;
   CalledScripts scripts;
 
  private:
+  void ConnectModel(Server& server);
+  std::string ReplicationInfo(const Server& server) const;
   ServerFacts FactsOf(const Server& server) const;
   std::string RunScript(Server& server, const Script& script, const CommandWords& words);
   void EvictSome(Server& server);
-  bool NeedsReplicas() const;
+  bool NeedsReplicas(const Server& server) const;
+  seconds LagSince(TimePoint acknowledged) const;
   int CountReplicas(const Server& master, seconds max_lag) const;
   void Acknowledge(Server& replica);
+  void LeaveMaster(Server& replica);
   std::vector<Server*> ReachedBy(const Sentinel& sentinel);
   bool FindsDown(const Sentinel& sentinel) const;
   void Watch(Sentinel& sentinel);
@@ -67,6 +75,7 @@ class Group {
   const Settings& settings_;
   Server* master_ = nullptr;
   int epoch_ = 0;
+  int histories_ = 0;
 };
 
 }  // namespace holdfast::core::sentinel_sim

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <deque>
 #include <optional>
+#include <ranges>
+#include <vector>
 
 #include "sim/sentinel/client.h"
 
@@ -20,6 +22,8 @@ class Director {
     settings_.down_after = milliseconds(1'000 + site.random.Below(4'000));
     settings_.max_ttl = milliseconds(1'000 + site.random.Below(2'000));
     settings_.timeout = site.random.Chance(50) ? 500ms : 2s;
+    settings_.min_replicas = site.random.Below(2);
+    settings_.trusts_failover = site.random.Chance(25);
     if (site.eviction_random.Chance(25)) BeginToEvict();
   }
 
@@ -62,13 +66,17 @@ class Director {
     ResumeAfterNewMaster();
   }
 
-  // The master is replaced during a freeze that is shorter than T/2, perhaps by an operator.
+  // The master is replaced during a freeze that is shorter than T/2, perhaps by an operator. Only
+  // F1 stops it, because the clients neither watch it nor list the other Sentinels.
   void ShortFreeze() {
+    lists_one_sentinel_ = true;
+    settings_.acknowledged_warnings = {"lost-replicas"};
+    settings_.min_replicas = 1;
     settings_.max_lag = 10s;
     settings_.down_after = 1s;
     BeginSafely();
     Freeze(kCutOffClients);
-    CutAfterAcknowledgements(site_.random.Chance(50));
+    CutAfterAcknowledgements(true);
     if (site_.random.Chance(50)) group_->FailOver(group_->sentinels.back());
     Wait(site_.UpTo(settings_.overlap() / 2 - 1s));
     ResumeAll();
@@ -143,32 +151,124 @@ class Director {
     Recover();
   }
 
-  // In the other scenes the group breaks F1, so the old master never stops writing.
-  void NoMinReplicas() {
+  // The old master keeps a Sentinel and half of its replicas, so only the lease stops it (F8).
+  void CutOffWithReplicas() {
+    settings_.servers = 3 + site_.random.Below(3);
+    if (site_.random.Chance(25)) settings_.max_lag = 0s;
+    Begin();
+    CutWithHalfOfReplicas();
+    Await("a fail-over", [this] { return &group_->master() != &old(); });
+    Wait(2 * settings_.overlap() + settings_.max_ttl + 5s);
+    Recover();
+  }
+
+  // The old master satisfies F1, but its successor needs no replica.
+  void SettingsOnlyOnOldMaster() {
+    settings_.min_replicas = 1;
+    Begin();
+    for (Server& server : group_->servers | std::views::drop(1)) server.min_replicas = 0;
+    CutWithHalfOfReplicas();
+    AwaitNewMaster();
+    Recover();
+  }
+
+  // Two clients and the old master lose the Sentinels. A holder reaches everything, and so takes
+  // its lock along to the new master, while its key expires on the old one (F3).
+  void ForcedWhileSentinelsAreLost() {
     settings_.min_replicas = 0;
-    Split(0);
+    Begin();
+    if (site_.random.Chance(50)) HandLockToLastClient();
+    clients_.back().host().side = kBothSides;
+    Cut(false);
+    for (Server& server : group_->servers | std::views::drop(1)) server.host.side = kBothSides;
+    group_->FailOver(group_->sentinels.back());
+    AwaitNewMaster();
+    Recover();
   }
-  void NoMaxLag() {
-    settings_.max_lag = 0s;
-    Split(0);
+
+  // The Sentinels' answers wait in the buffers of a client, while the master is replaced.
+  void SuspendedWithUnreadAnswers() {
+    settings_.min_replicas = 0;
+    settings_.max_lag = 10s;
+    Begin();
+    Host& host = clients_.front().host();
+    clients_.front().locator().after_round_is_sent = [&host] { host.frozen = true; };
+    Await("a round", [&host] { return host.frozen; });
+    Wait(20ms);
+    CutWithHalfOfReplicas();
+    group_->FailOver(group_->sentinels.back());
+    Wait(site_.UpTo(5s));
+    host.Resume();
+    AwaitNewMaster();
+    Recover();
   }
-  void TooFewMinReplicas() {
-    settings_.servers = 4 + site_.random.Below(2);
-    Split(1);
+
+  // Nothing on the successor shows that it has replaced a master (F2).
+  void SuccessorRestartsEmpty() {
+    settings_.min_replicas = 0;
+    settings_.timeout = 500ms;
+    Begin();
+    clients_.front().RunJobs();
+    clients_.back().RunJobs();
+    Wait(site_.UpTo(2s));
+    CutWithHalfOfReplicas();
+    group_->FailOver(group_->sentinels.back());
+    group_->Kill(group_->master());
+    group_->RestartEmpty(group_->master());
+    AwaitNewMaster();
+    Recover();
   }
-  void HiddenSettings() {
-    settings_.shows_config = false;
-    TooFewMinReplicas();
+
+  // In the next two scenes, the Sentinels renew the lease, so only the replica watch stops the old
+  // master.
+  void OnlyListedSentinelIsCutOff() {
+    lists_one_sentinel_ = true;
+    BeginSafely();
+    Cut(true);
+    AwaitNewMaster();
+    Wait(site_.UpTo(80s));
+    Recover();
   }
-  void AbsentReplicas() {
-    settings_.servers = 5;
-    settings_.absent = 2;
-    Split(1);
+
+  void SentinelForgets() {
+    BeginSafely();
+    Cut(true);
+    AwaitNewMaster();
+    Wait(site_.UpTo(80s));
+    group_->sentinels[1].host.side = kCutOff;
+    group_->Forget(group_->sentinels[1]);
+    Wait(10s);
+    Recover();
   }
-  void UnknownReplica() {
-    settings_.servers = 4;
-    settings_.unknown = 1;
-    Split(1);
+
+  // One Sentinel hangs for long, and then all hang for 3 s. No client may lose its connection.
+  void HangingSentinels() {
+    settings_.timeout = 2s;
+    settings_.max_lag += 1s;
+    BeginSafely();
+    const int connections = CountConnections();
+    group_->sentinels.front().host.frozen = true;
+    Wait(10s + site_.UpTo(2s));
+    for (Sentinel& sentinel : group_->sentinels) sentinel.host.frozen = true;
+    Wait(3s);
+    for (Sentinel& sentinel : group_->sentinels) sentinel.host.Resume();
+    Wait(kGroupLease);
+    site_.findings.Expect(CountConnections() == connections, Checker::kLiveness,
+                          "a client has needlessly reconnected");
+  }
+
+  // The freeze is too short to end the lease, but the clients must not count on the answers (F7).
+  void BriefFreeze() {
+    settings_.max_lag = 1s;
+    settings_.down_after = 30s;
+    Begin();
+    const int connections = CountConnections();
+    Freeze(kCutOffClients);
+    Wait(settings_.overlap() / 2 + 100ms);
+    ResumeAll();
+    Wait(1s);
+    site_.findings.Expect(CountConnections() >= connections + kClients, Checker::kExclusion,
+                          "a client goes on with a master that was silent for too long");
   }
 
  private:
@@ -186,7 +286,12 @@ class Director {
 
   void Begin() {
     group_.emplace(site_, lua_);
-    for (int i = 0; i < kClients; ++i) clients_.emplace_back(site_, *group_, i);
+    for (int i = 0; i < kClients; ++i) {
+      std::vector<Sentinel*> listed;
+      for (Sentinel& sentinel : group_->sentinels) listed.push_back(&sentinel);
+      if (lists_one_sentinel_) listed = {i < kCutOffClients ? listed.front() : listed.back()};
+      clients_.emplace_back(site_, *group_, i, listed);
+    }
     Wait(2s + site_.UpTo(1s));
   }
 
@@ -202,6 +307,28 @@ class Director {
     old().host.side = kCutOff;
     if (with_sentinel) group_->sentinels.front().host.side = kCutOff;
     for (int i = 0; i < kCutOffClients; ++i) clients_[i].host().side = kCutOff;
+  }
+
+  void CutWithHalfOfReplicas() {
+    Cut(true);
+    for (int i = 1; i <= settings_.servers / 2; ++i) group_->servers[i].host.side = kCutOff;
+  }
+
+  void HandLockToLastClient() {
+    GroupClient& holder = clients_.back();
+    holder.keeps_holding = true;
+    for (GroupClient& client : clients_) client.wanted.clear();
+    Wait(20s);
+    holder.wanted = "a";
+    Await("the holder's lock", [&, holds = holder.holds] { return holder.holds > holds; });
+    holder.keeps_holding = false;
+    for (GroupClient& client : clients_) client.wanted = "a";
+    Wait(1s + site_.UpTo(2s));
+  }
+
+  int CountConnections() const {
+    return std::ranges::fold_left(clients_ | std::views::transform(&GroupClient::connections), 0,
+                                  std::plus());
   }
 
   // The frozen master will read these acknowledgements when it resumes.
@@ -234,18 +361,6 @@ class Director {
     Recover();
   }
 
-  // Cuts the master off with the last `replicas` of those that run. Absent servers start on the
-  // other side.
-  void Split(int replicas) {
-    Begin();
-    Cut(site_.random.Chance(50));
-    const int running = settings_.servers - settings_.absent;
-    for (int i = running - replicas; i < running; ++i) group_->servers[i].host.side = kCutOff;
-    Await("a fail-over", [this] { return &group_->master() != &old(); });
-    if (settings_.absent > 0) group_->RestartEmpty(group_->servers.back());
-    Wait(2 * settings_.overlap() + settings_.max_ttl + 5s);
-  }
-
   // Once the network is whole, each client must get a lock that nobody else wants.
   void Recover() {
     Wait(site_.UpTo(2 * settings_.max_ttl));
@@ -267,6 +382,7 @@ class Director {
   LuaRunner& lua_;
   std::optional<Group> group_;
   std::deque<GroupClient> clients_;
+  bool lists_one_sentinel_ = false;  // Each client lists only a Sentinel on its own side of a cut.
 };
 
 struct NamedScene {
@@ -283,12 +399,15 @@ constexpr NamedScene kAllScenes[] = {
     {"planned fail-over during a freeze", &Director::PlannedDuringFreeze},
     {"freeze before the handshake", &Director::FreezeBeforeHandshake},
     {"returning replica", &Director::ReplicaReturns},
-    {"min-replicas-to-write 0", &Director::NoMinReplicas},
-    {"min-replicas-max-lag 0", &Director::NoMaxLag},
-    {"min-replicas-to-write too low", &Director::TooFewMinReplicas},
-    {"hidden settings", &Director::HiddenSettings},
-    {"absent replicas", &Director::AbsentReplicas},
-    {"unknown replica", &Director::UnknownReplica},
+    {"cut with half of the replicas", &Director::CutOffWithReplicas},
+    {"settings only on the old master", &Director::SettingsOnlyOnOldMaster},
+    {"forced fail-over", &Director::ForcedWhileSentinelsAreLost},
+    {"unread answers", &Director::SuspendedWithUnreadAnswers},
+    {"successor restarts empty", &Director::SuccessorRestartsEmpty},
+    {"only listed Sentinel is cut off", &Director::OnlyListedSentinelIsCutOff},
+    {"hanging Sentinels", &Director::HangingSentinels},
+    {"brief freeze", &Director::BriefFreeze},
+    {"Sentinel that forgets", &Director::SentinelForgets},
     {"idle under allkeys-lru", &Director::IdleUnderLru},
     {"new eviction policy", &Director::NewPolicy}};
 static_assert(std::size(kAllScenes) == kScenes);

@@ -11,7 +11,7 @@
 namespace holdfast::core::sentinel_sim {
 
 // A seed's remainder by this number chooses its scene.
-inline constexpr std::uint64_t kScenes = 17;
+inline constexpr std::uint64_t kScenes = 20;
 
 // As Simulate. Only the seed of the plan counts.
 Outcome Play(const Plan& plan, LuaRunner& lua, Happenings& happenings, std::FILE* trace = nullptr);

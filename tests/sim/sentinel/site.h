@@ -3,7 +3,9 @@
 #define HOLDFAST_TESTS_SIM_SENTINEL_SITE_H_
 
 #include <map>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "sim/hosts/site.h"
 #include "sim/locks/eviction.h"
@@ -14,17 +16,18 @@ using namespace host_sim;
 
 struct Settings {
   int servers = 3;
-  int absent = 0;            // The last servers are down at first.
-  int unknown = 0;           // The Sentinels have not heard of the last servers.
-  int min_replicas = 1;      // W
+  int min_replicas = 0;      // W, which each server has at first.
   seconds max_lag{1};        // L
   bool shows_config = true;  // Clients may use CONFIG GET.
   milliseconds down_after{0};
   milliseconds max_ttl{0};
   milliseconds timeout{0};  // Of the clients, for connections and commands.
+  std::vector<std::string> acknowledged_warnings;
+  bool trusts_failover = false;  // It has no effect on a group.
   Policy policy = Policy::kNoEviction;
   int eviction_percent = 0;  // The chance of each lock and counter to go after a script.
 
+  // T
   milliseconds overlap() const { return (shows_config && max_lag > 0s ? max_lag : 10s) + 2s; }
 };
 
@@ -35,6 +38,7 @@ struct Site : BasicSite {
   Random eviction_random;
   Settings settings;
   std::map<std::string, std::int64_t> fences;  // The latest fence of each name.
+  std::set<std::string> runs;                  // The names of the jobs that have run.
 };
 
 }  // namespace holdfast::core::sentinel_sim

@@ -167,9 +167,9 @@ TEST_F(ReadersTest, ADowngradeAdmitsReadersAndNoWriter) {
 TEST_F(ReadersTest, OnlyAHeldExclusiveLockIsDowngraded) {
   constexpr auto kRefused = absl::StatusCode::kFailedPrecondition;
   EXPECT_THAT(alice_.Acquire("b", OneOf(2))->Downgrade(), StatusIs(kRefused));
-  auto writer = bob_.Acquire("a", kToWrite);
+  BlockingLock writer = Take(kToWrite);
   ASSERT_TRUE(OnAllNodes({"DEL", "lock:a"}, "0"));
-  EXPECT_THAT(writer->Downgrade(), FailsAs(IsLost));
+  EXPECT_THAT(writer.Downgrade(), FailsAs(IsLost));
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
 }
 

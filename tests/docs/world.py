@@ -292,7 +292,7 @@ class World:
         )
 
     def _start_group(self) -> None:
-        """The long times keep a busy host from causing a fail-over."""
+        """The long time keeps a busy host from causing a fail-over."""
         master = [HOSTS[GROUP[0][0]], str(GROUP[0][1])]
         for host, port in GROUP:
             role = [] if (host, port) == GROUP[0] else ["--replicaof", *master]
@@ -304,10 +304,6 @@ class World:
                 HOSTS[host],
                 "--repl-diskless-sync-delay",
                 "0",
-                "--min-replicas-to-write",
-                "1",
-                "--min-replicas-max-lag",
-                "60",
             )
         for host, port in SENTINELS:
             self._start(

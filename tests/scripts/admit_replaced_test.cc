@@ -12,6 +12,7 @@ struct Client {
   bool trust = false;
   bool first_use = false;
   bool lowers_max_ttl = false;  // Reconfigures the node for a max_ttl of 10 s.
+  bool has_sentinels = false;
 };
 
 class AdmitReplacedTest : public ::testing::Test {
@@ -33,6 +34,7 @@ class AdmitReplacedTest : public ::testing::Test {
                         {"client_now", clock},
                         {"overlap_ms", overlap},
                         {"is_overlap_exact", flag(client.exact)},
+                        {"has_sentinels", flag(client.has_sentinels)},
                         {"io_threads", client.threads}});
     const std::vector<std::string_view> arguments(words.begin(), words.end());
     Reply reply;
@@ -70,6 +72,17 @@ TEST_F(AdmitReplacedTest, CopyWaitsForTheOverlapToo) {
 TEST_F(AdmitReplacedTest, PromotedServerWithoutAGuardWaitsForTheOverlapToo) {
   EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 34'000);
   EXPECT_EQ(Admit("b:7", {.overlap = 4'000, .first_use = true}), 0);
+}
+
+// It may have been promoted, and have restarted without its data since (F8).
+TEST_F(AdmitReplacedTest, EmptyMasterOfASentinelGroupWaitsForTheOverlapToo) {
+  EXPECT_EQ(Admit("b", {.overlap = 6'000, .has_sentinels = true}), 36'000);
+  now_ms_ += 1'000;
+  EXPECT_EQ(Admit("b", {.overlap = 6'000, .has_sentinels = true}), 35'000);
+}
+
+TEST_F(AdmitReplacedTest, SentinelGroupThatIsDeclaredNewDoesNotWait) {
+  EXPECT_EQ(Admit("a", {.overlap = 6'000, .first_use = true, .has_sentinels = true}), 0);
 }
 
 TEST_F(AdmitReplacedTest, OverlapIsAddedToTheMaxTtlOfThePreviousMaster) {

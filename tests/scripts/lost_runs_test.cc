@@ -17,6 +17,7 @@ struct Client {
   bool durable = false;
   const char* overlap = "0";
   bool may_evict = false;
+  bool has_sentinels = false;
 };
 
 class LostRunsTest : public ::testing::Test {
@@ -44,6 +45,7 @@ class LostRunsTest : public ::testing::Test {
                                            {"durability", flag(client.durable)},
                                            {"client_now", std::to_string(now_ + client.ahead)},
                                            {"overlap_ms", client.overlap},
+                                           {"has_sentinels", flag(client.has_sentinels)},
                                            {"may_evict", flag(client.may_evict)}}));
     ASSERT_EQ(state.root().at(0).text(), "STATE");
     now_ += state.root().at(2).integer();
@@ -156,6 +158,19 @@ TEST_F(LostRunsTest, CopyIsBoundByTheEndOfItsQuarantine) {
   Admit({.first_use = true});
   RestartLater();
   Admit({.uptime_s = 5});
+  EXPECT_EQ(Bound(), 105'000 + kMaxTtl + 1'001);
+}
+
+// A master that it has replaced may go on recording runs (F8).
+TEST_F(LostRunsTest, EmptyMasterOfASentinelGroupIsBoundByTheEndOfItsQuarantine) {
+  Admit({.overlap = "6000", .has_sentinels = true});
+  EXPECT_EQ(Bound(), 6'000 + kMaxTtl + 1'001);
+}
+
+TEST_F(LostRunsTest, RestartedMasterOfASentinelGroupIsBoundByTheEndOfItsQuarantine) {
+  Admit({.first_use = true, .overlap = "6000", .has_sentinels = true});
+  RestartLater();
+  Admit({.uptime_s = 5, .overlap = "6000", .has_sentinels = true});
   EXPECT_EQ(Bound(), 105'000 + kMaxTtl + 1'001);
 }
 

@@ -84,7 +84,7 @@ inline Texts ArgumentNames(const Script& script) {
       {"wait",
        "nonce ttl deadline pass fence new_counter owner client ticket previous_entry polled"},
       {"waive", "client_now was_open fingerprint"},
-      {"watch", "overlap action found_id"}};
+      {"watch", "overlap timeout buffer action found_id"}};
   return absl::StrSplit(names.at(script.name), ' ');
 }
 
@@ -297,6 +297,14 @@ class Stage {
       const auto lag_s = (now_ - std::min(now_, heard_until)) / 1s;
       return absl::StrCat("role:master\r\nslave0:ip=::1,port=1,state=online,offset=1,lag=", lag_s,
                           "\r\nmaster_replid:a1\r\n");
+    });
+  }
+
+  // The server's replica is no longer listed, and the server has written this much since it was.
+  void RemoveReplica(int node, std::int64_t written_bytes) {
+    nodes_[node].redis().SetReplicationInfo([written_bytes] {
+      return absl::StrCat("role:master\r\nmaster_replid:a1\r\nmaster_repl_offset:", written_bytes,
+                          "\r\n");
     });
   }
 

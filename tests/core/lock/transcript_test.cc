@@ -15,6 +15,7 @@
 //   advance TIME                   Lets time pass, and settles after each timer.
 //   restart NODE                   The server loses its data, and the clients reconnect.
 //   replica NODE online|silent     The server has a replica, which acknowledges or does not.
+//   unlist NODE MEGABYTES          The server writes that much, and no longer lists its replica.
 //   locks                          Shows the locks on each node.
 //   counters                       Shows the fencing counters on each node.
 #include "core/lock/transcript_stage.h"
@@ -54,6 +55,8 @@ void Play(Stage& stage, const std::string& command, const Texts& words) {
     stage.Restart(NodeNumber(words.at(0)));
   } else if (command == "replica") {
     stage.SetReplica(NodeNumber(words.at(0)), /*is_silent=*/words.at(1) == "silent");
+  } else if (command == "unlist") {
+    stage.RemoveReplica(NodeNumber(words.at(0)), std::stoll(words.at(1)) << 20);
   } else if (command == "locks") {
     stage.ShowLocks();
   } else if (command == "counters") {

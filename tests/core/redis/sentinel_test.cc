@@ -57,13 +57,14 @@ TEST(MasterVoteTest, AMajorityOfAllNamedSentinelsDecides) {
       {3, "ab", "open"},
       {3, "abb", "b"},
       {3, "uaa", "a"},
-      {4, "aabb", "UNAVAILABLE: 3 of 4 Sentinels must name the same master (one names a:1;"},
-      {3, "ass", "UNAVAILABLE: 2 of 3"},
-      {3, "aus", "UNAVAILABLE: 2 of 3"},
-      {3, "dss", "UNAVAILABLE: 2 of 3"},
-      {3, "sss", "UNAVAILABLE: no Sentinel answers"},
+      {4, "aabb", "UNAVAILABLE: 4 of 4 Sentinels answer, and 3 must name the same master (one "},
+      {3, "ass", "UNAVAILABLE: 1 of 3 Sentinels answers, and 2 must name the same master (one "},
+      {3, "aus", "UNAVAILABLE: 1 of 3"},
+      {3, "dss", "UNAVAILABLE: 0 of 3"},
+      {3, "sss", "UNAVAILABLE: 0 of 3 Sentinels answer, and 2 must"},
+      {1, "s", "UNAVAILABLE: 0 of 1 Sentinel"},
       {3, "uuu", "FAILED_PRECONDITION: no Sentinel knows the group g"},
-      {3, "nua", "FAILED_PRECONDITION: 2 of 3"},
+      {3, "nua", "FAILED_PRECONDITION: 1 of 3"},
       {3, "dda", "PERMISSION_DENIED: cannot log in to the Sentinels"},
   };
   for (const auto& [sentinels, answers, outcome] : cases) {
@@ -71,12 +72,12 @@ TEST(MasterVoteTest, AMajorityOfAllNamedSentinelsDecides) {
   }
 }
 
-TEST(MasterVoteTest, TheStricterFactsCount) {
+TEST(MasterVoteTest, TheLargerNumberOfSentinelsCounts) {
   MasterVote vote("g", 3);
-  vote.Add(GroupView{.servers = 4, .sentinels = 3});
-  vote.Add(GroupView{.servers = 3, .sentinels = 5});
+  vote.Add(GroupView{.sentinels = 3});
+  vote.Add(GroupView{.sentinels = 5});
   const GroupView view = vote.Result().value().value();
-  EXPECT_EQ(std::tuple(view.servers, view.sentinels, view.named_sentinels), std::tuple(4, 5, 3));
+  EXPECT_EQ(std::pair(view.sentinels, view.named_sentinels), std::pair(5, 3));
 }
 
 TEST(SentinelGroupTest, InvalidOptionsAreNamed) {
@@ -90,36 +91,6 @@ TEST(SentinelGroupTest, InvalidOptionsAreNamed) {
   };
   for (const auto& [group, error] : cases) {
     EXPECT_THAT(CheckSentinelGroup(group).status().ToString(), HasSubstr(error));
-  }
-}
-
-TEST(GroupRulesTest, AWritingMasterNeedsAMajorityOfTheServers) {
-  const struct {
-    int servers;
-    int connected;
-    bool needs_replicas;
-    std::optional<int> min_replicas;
-    std::string refusal;
-  } cases[] = {
-      {2, 1, true, 1, ""},
-      {3, 2, true, 1, ""},
-      {3, 2, true, std::nullopt, ""},
-      {5, 4, true, 2, ""},
-      {1, 0, false, 0, "no replica"},
-      {3, 2, false, 0, "min-replicas-to-write 1 and"},
-      {3, 2, false, 1, "min-replicas-max-lag"},
-      {3, 3, true, 1, "min-replicas-to-write 2 and"},
-      {4, 2, true, 1, "SENTINEL RESET"},
-      {4, 3, true, std::nullopt, "+config|get"},
-      {6, 5, true, 2, "min-replicas-to-write 3 and"},
-  };
-  for (const auto& [servers, connected, needs_replicas, min_replicas, refusal] : cases) {
-    const std::string found =
-        SentinelGroupRefusal({.info = {.replicas = connected, .needs_replicas = needs_replicas},
-                              .min_replicas = min_replicas,
-                              .group = GroupView{.servers = servers}});
-    EXPECT_TRUE(refusal.empty() ? found.empty() : found.find(refusal) != std::string::npos)
-        << servers << " servers: " << found;
   }
 }
 

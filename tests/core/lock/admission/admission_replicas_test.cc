@@ -63,5 +63,15 @@ TEST(ReplicasAdmissionTest, OverlapIsExactOnlyInTheFirstRequestOfAConnection) {
   EXPECT_THAT(overlap_arguments(), ElementsAre("4000", "0", "1"));
 }
 
+TEST(ReplicasAdmissionTest, TheScriptLearnsWhetherTheServerHasSentinels) {
+  AdmissionHarness h(1, 1);
+  HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
+  h.Connect(0, greeting);
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("has_sentinels"), "0");
+  greeting.group.emplace();
+  h.Connect(0, greeting);
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("has_sentinels"), "1");
+}
+
 }  // namespace
 }  // namespace holdfast::core::admission_replicas_test

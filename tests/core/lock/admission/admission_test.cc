@@ -446,6 +446,13 @@ class MovedAddressTest : public ::testing::Test {
     const auto all = h_.AdmitArgumentsOf(0);
     return {all.at("other_server_at"), all.at("ran_beside_other")};
   }
+  // The server answers admit.lua, but the replica watch refuses it until the connection ends.
+  void StayRefused(nanoseconds time) {
+    h_.Next(0);
+    h_.AnswerState(0);
+    h_.now += time;
+    h_.admission.OnDisconnected(0, /*was_only_refused=*/true);
+  }
 
   AdmissionHarness h_{2, 2};
 };
@@ -476,6 +483,50 @@ TEST_F(MovedAddressTest, AReplicaAndAnotherNodesServerDoNotCount) {
   h_.Admit(1);
   EXPECT_THAT(Reach(1), ElementsAre("", "0"));
   EXPECT_THAT(Reach(0), ElementsAre("", "0"));
+}
+
+TEST_F(MovedAddressTest, AServerThatWasOnlyRefusedIsNotReported) {
+  Reach(0);
+  StayRefused(5s);
+  EXPECT_THAT(Reach(7), ElementsAre("", "0"));
+  EXPECT_EQ(h_.AdmitArgumentsOf(0).at("seen_till"), "");
+}
+
+TEST_F(MovedAddressTest, AServerThatIsRefusedAfterAReconnectIsReportedWithItsLastGrant) {
+  h_.Admit(0);
+  h_.admission.OnVoted(0, h_.now + 1s);
+  h_.now += 3s;
+  Reach(0);
+  StayRefused(5s);
+  EXPECT_THAT(Reach(7), ElementsAre("43000", "1"));
+}
+
+TEST_F(MovedAddressTest, AServerIsNotReportedToItselfAfterARefusedOne) {
+  h_.Admit(0);
+  h_.now += 3s;
+  Reach(7);
+  StayRefused(5s);
+  EXPECT_THAT(Reach(0), ElementsAre("", "0"));
+}
+
+// A cut-off master with min-replicas-to-write cannot store the client's report.
+TEST_F(MovedAddressTest, AServerIsNotReportedToItselfAfterARefusedOneThatAcceptsNoWrites) {
+  h_.Admit(0);
+  h_.now += 3s;
+  Reach(7);
+  h_.Next(0);
+  h_.admission.OnNoAnswer(0, {Vote::kError, "NOREPLICAS Not enough good replicas"}, h_.now);
+  h_.now += 5s;
+  h_.admission.OnDisconnected(0, /*was_only_refused=*/true);
+  EXPECT_THAT(Reach(0), ElementsAre("", "0"));
+}
+
+TEST_F(MovedAddressTest, AServerIsReportedToAThirdOneAfterARefusedOne) {
+  h_.Admit(0);
+  h_.now += 3s;
+  Reach(7);
+  StayRefused(5s);
+  EXPECT_THAT(Reach(8), ElementsAre("42000", "1"));
 }
 
 TEST(AdmissionTest, ScriptsThatSeeNoInfoOrAnotherServerAreARisk) {

@@ -38,6 +38,18 @@ TEST(TrustedFailoverTest, OnlyTheFirstCheckOfAConnectionReportsAPromotion) {
   EXPECT_THAT(TrustArguments(h), ElementsAre("2000", "", "", "1"));
 }
 
+TEST(TrustedFailoverTest, TheReportedServerIsTheLastOneThatWasNotOnlyRefused) {
+  AdmissionHarness h(Trusting());
+  h.Connect(0, PromotedServer("old"));
+  h.now += 5s;
+  h.Connect(0, PromotedServer("refused"));
+  h.Next(0);
+  h.AnswerState(0);
+  h.admission.OnDisconnected(0, /*was_only_refused=*/true);
+  h.Connect(0, PromotedServer("new"));
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("other_server_id"), "old:7");
+}
+
 TEST(TrustedFailoverTest, APromotionIsToldFromARestartByTheReplicatedBytes) {
   const std::pair<const char*, bool> cases[] = {
       {"second_repl_offset:7\r\ntotal_net_repl_input_bytes:512\r\n", true},

@@ -55,8 +55,9 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
       commands.pop_back();
     }
     for (const char* question :
-         {"['CONFIG' 'GET' 'min-replicas-*']", "['CONFIG' 'GET' '*appendfsync*']",
-          "['INFO' 'commandstats']", "['INFO']"}) {
+         {"['CONFIG' 'GET' 'client-output-buffer-limit']", "['CONFIG' 'GET' 'tcp-keepalive']",
+          "['CONFIG' 'GET' 'repl-timeout']", "['CONFIG' 'GET' 'min-replicas-*']",
+          "['CONFIG' 'GET' '*appendfsync*']", "['INFO' 'commandstats']", "['INFO']"}) {
       EXPECT_EQ(commands.back(), question);
       commands.pop_back();
     }
@@ -74,6 +75,7 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
     Receive(Bulk(stats));
     Receive(fsync);
     Receive(min_replicas_);
+    Receive(repl_timeout_ + keepalive_ + buffer_limits_);
     if (!seat_) Receive(threads_ + slots_);
   }
   State ReceiveReceipt(std::string_view reply = ":1\r\n") { return Receive(reply); }
@@ -83,6 +85,9 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
 
   bool seat_ = false;
   std::string min_replicas_ = "*0\r\n";
+  std::string repl_timeout_ = "*0\r\n";
+  std::string keepalive_ = "*0\r\n";
+  std::string buffer_limits_ = "*0\r\n";
   std::string threads_ = "*0\r\n";
   std::string slots_ = ":0\r\n";
   Pipeline pipeline_;
@@ -421,6 +426,63 @@ TEST_F(HandshakeTest, OverlapIsTheLagAndTwoSeconds) {
   }
 }
 
+// The limits at which a master drops a replica (F14).
+class ReplicaLimitsTest : public HandshakeTest {
+ protected:
+  static std::string Setting(std::string_view name, std::string_view value) {
+    return "*2\r\n" + Bulk(name) + Bulk(value);
+  }
+  const HandshakeResult& Greet() {
+    handshake_ = Handshake();
+    Start();
+    Receive(kTime);
+    ReceiveInfo();
+    EXPECT_EQ(ReceiveReceipt(), State::kDone);
+    return handshake_.result();
+  }
+};
+
+TEST_F(ReplicaLimitsTest, AreThoseOfRedisIfTheServerDoesNotTell) {
+  for (const char* answer : {kNoConfig, "-ERR unknown command 'CONFIG'\r\n", "*0\r\n"}) {
+    repl_timeout_ = keepalive_ = buffer_limits_ = answer;
+    const HandshakeResult& result = Greet();
+    EXPECT_EQ(result.replica_timeout, 60s) << answer;
+    EXPECT_EQ(result.replica_buffer_bytes, 64 * 1024 * 1024) << answer;
+  }
+}
+
+TEST_F(ReplicaLimitsTest, TheTimeoutIsReplTimeoutUnlessTheKeepaliveGivesUpEarlier) {
+  const std::tuple<const char*, const char*, std::chrono::seconds> cases[] = {
+      {"60", "300", 60s},   {"5", "300", 5s},  {"900", "0", 900s},
+      {"900", "300", 600s}, {"60", "10", 19s}, {"60", "1", 4s},
+      {"x", "x", 60s},      {"-5", "-5", 60s}, {"2147483647", "2147483647", 2'147'483'647s}};
+  for (const auto& [repl_timeout, keepalive, timeout] : cases) {
+    repl_timeout_ = Setting("repl-timeout", repl_timeout);
+    keepalive_ = Setting("tcp-keepalive", keepalive);
+    EXPECT_EQ(Greet().replica_timeout, timeout) << repl_timeout << " and " << keepalive;
+  }
+}
+
+TEST_F(ReplicaLimitsTest, TheBufferIsTheSmallerOfTheSoftLimitAndHalfTheHardLimit) {
+  const std::pair<std::string, std::int64_t> cases[] = {
+      {"1000 300 60", 300}, {"1000 700 60", 500}, {"1000 0 0", 500},
+      {"0 700 60", 700},    {"0 0 0", 0},         {"17179869184 0 0", 8'589'934'592}};
+  for (const std::string name : {"slave", "replica"}) {
+    for (const auto& [limits, bytes] : cases) {
+      const std::string all = "normal 20 10 1 " + name + " " + limits + " pubsub 40 30 60";
+      buffer_limits_ = Setting("client-output-buffer-limit", all);
+      EXPECT_EQ(Greet().replica_buffer_bytes, bytes) << all;
+    }
+  }
+}
+
+TEST_F(ReplicaLimitsTest, TheBufferIsThatOfRedisIfTheLimitsOfReplicasAreMissing) {
+  for (const char* limits : {"", "normal 20 10 1", "normal 20 10 1 slave 1000"}) {
+    buffer_limits_ = Setting("client-output-buffer-limit", limits);
+    EXPECT_EQ(Greet().replica_buffer_bytes, 64 * 1024 * 1024) << limits;
+  }
+}
+
 TEST(ProblemTest, ErrorReplyIsShownPrintable) {
   EXPECT_EQ(ProblemOf("NOPERM\x1b[2J").reason, "NOPERM\\x1b[2J");
   EXPECT_EQ(ProblemOf("ERR x").vote, Vote::kError);
@@ -468,7 +530,7 @@ TEST_F(HandshakeTest, NodeTimeoutBeyondAllMeasureIsALongOne) {
 class ClusterHandshakeTest : public HandshakeTest {
  protected:
   // The client knows the node "aa". Returns the state after a reply that lists only the node `id`.
-  State ReceiveSlotsOf(const std::string& id) {
+  State ReceiveSlotsOf(const std::string& id, std::string_view info = kInfo) {
     const auto known = std::make_shared<KnownCluster>();
     known->Inherit({{.address = {"a", 1}, .id = "aa"}});
     handshake_ = Handshake(known);
@@ -479,7 +541,7 @@ class ClusterHandshakeTest : public HandshakeTest {
     EXPECT_THAT(first_trip,
                 AllOf(HasSubstr("SLOTS"), Not(HasSubstr("SCRIPT")), Not(HasSubstr("EVAL"))));
     Receive(kTime);
-    ReceiveInfo();
+    ReceiveInfo(info);
     Receive(NodeTimeout("5000"));
     return Receive("*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n" + Bulk("a") + ":1\r\n" + Bulk(id));
   }
@@ -496,6 +558,41 @@ TEST_F(ClusterHandshakeTest, AServerOfAnotherClusterGetsNoScript) {
   EXPECT_EQ(handshake_.problem().reason, "it belongs to another cluster");
   EXPECT_EQ(handshake_.problem().vote, Vote::kDown);
   EXPECT_EQ(pipeline_.unwritten(), 0U);
+}
+
+std::string InfoWithOneListedReplicaOf(int connected) {
+  return std::string(kInfo) + "connected_slaves:" + std::to_string(connected) +
+         "\r\nslave0:ip=b,port=1,state=online,offset=7,lag=0\r\n";
+}
+
+TEST_F(ClusterHandshakeTest, UnlistedReplicasAreDiscountedOnlyDuringASlotMigration) {
+  const std::pair<std::string, int> cases[] = {
+      {Bulk("cluster_state:ok\r\ncluster_slot_migration_active_tasks:1\r\n"), 1},
+      {Bulk("cluster_state:ok\r\ncluster_slot_migration_active_tasks:0\r\n"), 3},
+      {Bulk("cluster_state:ok\r\n"), 3},
+      {"-NOPERM this user has no permissions to run the 'cluster|info' command\r\n", 3}};
+  for (const auto& [cluster_info, replicas] : cases) {
+    ReceiveSlotsOf("aa", InfoWithOneListedReplicaOf(3));
+    EXPECT_THAT(ReadPieces({pipeline_.StartWrite()}),
+                ElementsAre("['CLUSTER' 'INFO']", HasSubstr("EVALSHA")));
+    pipeline_.FinishWrite();
+    Receive(cluster_info);
+    EXPECT_EQ(ReceiveReceipt(), State::kDone) << cluster_info;
+    EXPECT_EQ(handshake_.result().info.replicas, replicas) << cluster_info;
+  }
+}
+
+TEST_F(ClusterHandshakeTest, AServerThatListsAllReplicasIsNotAskedAboutMigrations) {
+  ReceiveSlotsOf("aa", InfoWithOneListedReplicaOf(1));
+  EXPECT_THAT(ReadPieces({pipeline_.StartWrite()}), ElementsAre(HasSubstr("EVALSHA")));
+}
+
+TEST_F(HandshakeTest, UnlistedReplicasOutsideAClusterCount) {
+  Start();
+  Receive(kTime);
+  ReceiveInfo(InfoWithOneListedReplicaOf(3));
+  EXPECT_EQ(ReceiveReceipt(), State::kDone);
+  EXPECT_EQ(handshake_.result().info.replicas, 3);
 }
 
 TEST_F(HandshakeTest, TimeBeforeTheEpochIsAnError) {

@@ -1,4 +1,5 @@
-// What an engine does with the verdicts of watch.lua (docs/internals/failover.md, F13 to F17).
+// What an engine does with the verdicts of watch.lua (docs/internals/failover.md, F13 to F17,
+// and F19).
 #include "core/suite.h"
 
 namespace holdfast::core::replica_watch_test {
@@ -8,9 +9,11 @@ HandshakeResult MasterWithReplica() {
   HandshakeResult handshake = EngineHarness::GreetingOf(0);
   handshake.info.replication_id = "old-id";
   handshake.info.replicas = 1;
-  handshake.info.lists_replicas = true;
+  handshake.info.listed_replicas = 1;
   handshake.info.shows_promotions = true;
   handshake.overlap = 12s;
+  handshake.replica_timeout = 50s;
+  handshake.replica_buffer_bytes = 999;
   return handshake;
 }
 
@@ -58,6 +61,14 @@ class Watching : public EngineHarness {
     engine()->AfterStartup([&](std::vector<NodeStatus> nodes) { status = nodes.at(0); }, now());
     return status;
   }
+  // The address moves to another server. Returns the arguments of admit.lua there.
+  std::map<std::string, std::string> MoveTo(int server) {
+    Down(0);
+    HandshakeResult handshake = MasterWithReplica();
+    handshake.info.run_id = GreetingOf(server).info.run_id;
+    engine()->OnNodeReady(0, handshake, now());
+    return ByName(sent().back().arguments);
+  }
 };
 
 constexpr char kCutOffText[] =
@@ -68,7 +79,7 @@ TEST(ReplicaWatchTest, TheFirstCheckPrecedesAdmitAndCallsWaitForBoth) {
   h.Acquire({.wait = 0s});
   EXPECT_EQ(h.Waiting(0), "watch admit");
   EXPECT_THAT(h.At(0).keys, ElementsAre("holdfast:guard"));
-  EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", ""));
+  EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "50", "999", ""));
   h.Admit(0);
   EXPECT_EQ(h.Waiting(0), "watch");
   h.Ok();
@@ -81,7 +92,7 @@ TEST(ReplicaWatchTest, AVerdictIsRenewedBeforeItRunsOut) {
   Watching h;
   h.Start();
   EXPECT_EQ(h.AwaitRequest(), 5s);
-  EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "look"));
+  EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "50", "999", "look"));
   h.Ok(":1400");
   EXPECT_EQ(h.AwaitRequest(), 1s);
   h.Answer(0, {"LONE", ":0", ":0", ":0", ":0"});
@@ -105,6 +116,7 @@ TEST(ReplicaWatchTest, ACutOffMasterOnlyReleasesAndCountsAgainWithoutAQuarantine
   const NodeStatus status = h.Status();
   EXPECT_EQ(status.cause, NodeCause::kTooFewReplicas);
   EXPECT_THAT(status.reason, StartsWith(kCutOffText));
+  EXPECT_THAT(status.remedies, Contains(HasSubstr("\"lost-replicas\"")));
   EXPECT_EQ(status.watched_replicas.value().heard, 1);
   h.Release(held);
   h.Deleted(0);
@@ -163,7 +175,8 @@ TEST(ReplicaWatchTest, ASuspendedClientReconnectsIfAReplicaHasGoneMissingAndItsC
   EXPECT_EQ(h.reconnects(), 0);
   h.Freeze(8s);
   h.Acquire({.wait = 0s});
-  EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "")) << "it would waste a turn to look";
+  EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "50", "999", ""))
+      << "it would waste a turn to look";
   h.Answer(0, {"OK", ":7000", ":0", ":1", ":1", /*in_doubt=*/":1"});
   EXPECT_EQ(h.reconnects(), 1);
   EXPECT_EQ(h.Waiting(0), "");
@@ -231,7 +244,7 @@ TEST(ReplicaWatchTest, TheFinderOfAnotherMasterStopsReportsItAndReconnects) {
     h.engine()->OnOtherMaster(0, {.previous_replication_id = "old-id"}, h.now());
     if (is_check_pending) h.Ok();
     EXPECT_THAT(h.Status().reason, HasSubstr("a client has found another master"));
-    EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "found", "old-id"));
+    EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "50", "999", "found", "old-id"));
     EXPECT_EQ(h.reconnects(), 0);
     h.Ok();  // Even an unrelated master is the one that new clients reach.
     EXPECT_EQ(h.reconnects(), 1);
@@ -252,13 +265,13 @@ TEST(ReplicaWatchTest, ClientsOfAReplacedMasterReconnectEveryFiveSeconds) {
 TEST(ReplicaWatchTest, ReconfigureClearsTheRecordEvenIfThisClientDoesNotWatch) {
   for (const bool watches : {true, false}) {
     EngineOptions options = EngineHarness::OptionsFor(1);
-    if (!watches) options.admission.acknowledged_warnings = {"fail-over"};
+    if (!watches) options.admission.acknowledged_warnings = {"lost-replicas"};
     Watching h(options);
     if (watches) h.Refuse("CUT");
     h.Admit(0);
     std::optional<NodeStatus> result;
     h.engine()->Reconfigure([&](std::vector<NodeStatus> nodes) { result = nodes.at(0); }, h.now());
-    EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "forget"));
+    EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "50", "999", "forget"));
     h.Admit(0);
     EXPECT_FALSE(result.has_value());
     h.Ok();
@@ -279,22 +292,39 @@ TEST(ReplicaWatchTest, AClustersOnlyMasterIsWatchedWithinTheNodeTimeoutAndWithou
   h.Start();
   EXPECT_EQ(h.AwaitRequest(), 2500ms);
   EXPECT_THAT(h.At(0).keys, ElementsAre("{a}holdfast:guard"));
-  EXPECT_THAT(h.At(0).arguments, ElementsAre("6000", ""));
+  EXPECT_THAT(h.At(0).arguments, ElementsAre("6000", "50", "999", ""));
   EXPECT_THAT(h.Status().warning, Not(HasSubstr("two holders")));
 }
 
+TEST(ReplicaWatchTest, ASentinelGroupIsWatchedWithinItsLeaseAndWithoutLooks) {
+  HandshakeResult handshake = MasterWithReplica();
+  handshake.group.emplace();
+  handshake.overlap = 18s;
+  Watching h(EngineHarness::OptionsFor(1), handshake);
+  h.Start();
+  EXPECT_EQ(h.AwaitRequest(), 2500ms);
+  EXPECT_THAT(h.At(0).arguments, ElementsAre("6000", "50", "999", ""));
+}
+
+using Change = std::function<void(AdmissionOptions&, HandshakeResult&)>;
+
 TEST(ReplicaWatchTest, TheWatchIsOffWhereItIsNeedlessOrDeclined) {
-  using Change = std::function<void(AdmissionOptions&, HandshakeResult&)>;
-  const Change changes[] = {
-      [](auto&, auto& server) { server.group.emplace(); },
-      [](auto& client, auto& server) {
-        client.tags = {"{a}"};
-        server.info.cluster = true;
-      },
-      [](auto& client, auto&) { client.trust_failover = true; },
-      [](auto& client, auto&) { client.is_read_only = true; },
-      [](auto& client, auto&) { client.acknowledged_warnings = {"fail-over"}; }};
-  for (const Change& change : changes) {
+  const std::pair<Change, WatchMode> cases[] = {
+      {[](auto& client, auto& server) {
+         client.tags = {"{a}"};
+         server.info.cluster = true;
+       },
+       WatchMode::kSeveralShards},
+      {[](auto& client, auto&) { client.trust_failover = true; }, WatchMode::kTrustedFailover},
+      {[](auto& client, auto&) { client.is_read_only = true; }, WatchMode::kReadOnly},
+      {[](auto& client, auto&) { client.acknowledged_warnings = {"lost-replicas"}; },
+       WatchMode::kAcknowledged},
+      {[](auto& client, auto& server) {
+         client.acknowledged_warnings = {"lost-replicas"};
+         server.group.emplace();
+       },
+       WatchMode::kAcknowledged}};
+  for (const auto& [change, mode] : cases) {
     EngineOptions options = EngineHarness::OptionsFor(1);
     HandshakeResult handshake = MasterWithReplica();
     change(options.admission, handshake);
@@ -302,52 +332,159 @@ TEST(ReplicaWatchTest, TheWatchIsOffWhereItIsNeedlessOrDeclined) {
     EXPECT_EQ(h.Waiting(0), "admit");
     h.Admit(0);
     EXPECT_EQ(h.Status().warning, "");
+    EXPECT_EQ(h.Status().replica_watch, mode);
   }
 }
 
-TEST(ReplicaWatchTest, AMasterThatObeysF1IsWatchedOnlyIfItsRecordSaysOtherwise) {
-  HandshakeResult handshake = MasterWithReplica();
-  handshake.info.needs_replicas = true;
-  const std::tuple<const char*, const char*, bool> cases[] = {
-      {"LONE", ":0", false}, {"CUT", ":2", false}, {"CUT", ":3", true}, {"REPLACED", ":2", true}};
-  for (const auto& [verdict, expected, is_watched] : cases) {
-    Watching h(EngineHarness::OptionsFor(1), handshake);
-    EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "peek"));
-    h.Answer(0, {verdict, ":0", ":0", ":1", expected});
-    h.Admit(0);
-    EXPECT_EQ(h.Status().ready, !is_watched);
-    h.Advance(1min);
-    EXPECT_EQ(h.Waiting(0), is_watched ? "watch" : "");
+TEST(ReplicaWatchTest, AnEngineThatOnlyReadsWitnessesDoesNotWatch) {
+  AdmissionOptions options = OneSeat().admission;
+  options.witness_role = WitnessRole::kOnlyReadsWitnesses;
+  EXPECT_EQ(ReplicaWatch(OnlyMasterOfCluster(), options).mode(), WatchMode::kReadOnly);
+}
+
+TEST(ReplicaWatchTest, NothingElseTurnsTheWatchOff) {
+  const Change changes[] = {
+      [](auto& client, auto&) { client.acknowledged_warnings = {"fail-over"}; },
+      [](auto&, auto& server) {
+        server.info.needs_replicas = true;
+        server.min_replicas = 1;
+      },
+      [](auto& client, auto& server) {
+        client.trust_failover = true;
+        server.group.emplace();
+      },
+      [](auto& client, auto& server) {
+        client.trust_failover = true;
+        server.info.shows_promotions = false;
+      }};
+  for (const Change& change : changes) {
+    EngineOptions options = EngineHarness::OptionsFor(1);
+    HandshakeResult handshake = MasterWithReplica();
+    change(options.admission, handshake);
+    Watching h(options, handshake);
+    h.Start();
+    EXPECT_TRUE(h.Status().ready);
+    EXPECT_EQ(h.Status().replica_watch, WatchMode::kOn);
+    h.AwaitRequest();
+    h.Refuse("CUT");
+    EXPECT_EQ(h.Status().cause, NodeCause::kTooFewReplicas);
   }
 }
 
-TEST(ReplicaWatchTest, ASettingThatDoesNotProtectLeavesTheWatchOn) {
-  HandshakeResult three_replicas = MasterWithReplica();
-  three_replicas.info.replicas = 3;
-  three_replicas.info.needs_replicas = true;
-  three_replicas.min_replicas = 1;
-  EXPECT_THAT(Watching(EngineHarness::OptionsFor(1), three_replicas).At(0).arguments,
-              ElementsAre("12000", ""));
-
-  EngineOptions trusting = EngineHarness::OptionsFor(1);
-  trusting.admission.trust_failover = true;
-  HandshakeResult hides_promotions = MasterWithReplica();
-  hides_promotions.info.shows_promotions = false;
-  EXPECT_EQ(Watching(trusting, hides_promotions).Waiting(0), "watch admit");
+TEST(ReplicaWatchTest, TheStatusHasAModeOnlyWhileTheServerIsConnected) {
+  HandshakeResult lone = MasterWithReplica();
+  lone.info.replicas = lone.info.listed_replicas = 0;
+  Watching h(EngineHarness::OptionsFor(1), lone);
+  h.Answer(0, {"LONE", ":0", ":0", ":0", ":0"});
+  h.Admit(0);
+  EXPECT_EQ(h.Status().replica_watch, WatchMode::kOn);
+  h.Down(0);
+  EXPECT_EQ(h.Status().replica_watch, std::nullopt);
 }
 
 TEST(ReplicaWatchTest, TheWarningRemainsWhereTheWatchCannotWork) {
   HandshakeResult without_id = MasterWithReplica();
   without_id.info.replication_id.clear();
-  HandshakeResult without_lag = MasterWithReplica();
-  without_lag.info.lists_replicas = false;
   HandshakeResult too_quick = OnlyMasterOfCluster();
-  too_quick.cluster_node_timeout = 2s;
-  for (const HandshakeResult& handshake : {without_id, without_lag, too_quick}) {
+  too_quick.cluster_node_timeout = 2999ms;
+  for (const auto& [handshake, mode] : {std::pair(without_id, WatchMode::kHiddenReplicas),
+                                        std::pair(too_quick, WatchMode::kShortNodeTimeout)}) {
     Watching h(handshake.info.cluster ? OneSeat() : EngineHarness::OptionsFor(1), handshake);
     EXPECT_EQ(h.Waiting(0), "admit");
     h.Admit(0);
     EXPECT_THAT(h.Status().warning, HasSubstr("two holders"));
+    EXPECT_EQ(h.Status().replica_watch, mode);
+  }
+}
+
+TEST(ReplicaWatchTest, AMasterThatListsNoneOfItsReplicasIsCheckedUntilItListsOne) {
+  HandshakeResult handshake = MasterWithReplica();
+  handshake.info.listed_replicas = 0;
+  Watching h(EngineHarness::OptionsFor(1), handshake);
+  h.Answer(0, {"LONE", ":0", ":0", ":0", ":0"});
+  h.Admit(0);
+  EXPECT_THAT(h.Status().warning, HasSubstr("two holders"));
+  EXPECT_EQ(h.Status().replica_watch, WatchMode::kHiddenReplicas);
+  h.AwaitRequest();
+  h.Ok();
+  EXPECT_EQ(h.Status().replica_watch, WatchMode::kOn);
+}
+
+TEST(ReplicaWatchTest, TheStatusSaysIfScriptsCannotSeeTheReplicas) {
+  Watching h;
+  h.Answer(0, {"LONE", ":0", ":0", ":0", ":0"});
+  h.Answer(0, {"STATE", "4711", ":0", ":0", "0", ":0", "42", "0", "", /*run_id=*/""});
+  EXPECT_EQ(h.Status().replica_watch, WatchMode::kHiddenReplicas);
+}
+
+TEST(ReplicaWatchTest, ASentinelGroupThatHidesItsReplicasGetsNoWarningBecauseOfItsLease) {
+  HandshakeResult handshake = MasterWithReplica();
+  handshake.info.replication_id.clear();
+  handshake.group.emplace();
+  Watching h(EngineHarness::OptionsFor(1), handshake);
+  h.Admit(0);
+  EXPECT_TRUE(h.Status().ready);
+  EXPECT_EQ(h.Status().warning, "");
+  EXPECT_EQ(h.Status().replica_watch, WatchMode::kHiddenReplicas);
+}
+
+TEST(ReplicaWatchTest, AConnectionCountsAsHavingServedUnlessAllItsVerdictsAreRefusals) {
+  const std::pair<std::vector<std::string_view>, bool> cases[] = {{{"CUT"}, false},
+                                                                  {{"REPLACED"}, false},
+                                                                  {{"CUT", "REPLACED"}, false},
+                                                                  {{"error", "CUT"}, false},
+                                                                  {{"CUT", "error"}, false},
+                                                                  {{}, true},
+                                                                  {{"error"}, true},
+                                                                  {{"OK"}, true},
+                                                                  {{"CUT", "OK"}, true},
+                                                                  {{"CUT", "LONE"}, true},
+                                                                  {{"OK", "CUT"}, true},
+                                                                  {{"CUT", "OK", "CUT"}, true}};
+  for (const auto& [verdicts, has_served] : cases) {
+    SCOPED_TRACE(::testing::PrintToString(verdicts));
+    Watching h;
+    h.AnswerState(0, Watching::kPass, ":0", ":0", "0", "", /*till=*/"777");
+    for (const std::string_view verdict : verdicts) {
+      h.AwaitRequest();
+      ASSERT_EQ(h.Waiting(0), "watch");
+      if (verdict == "error") {
+        h.Error(0, "BUSY Redis is busy running a script");
+      } else {
+        h.Answer(0, {verdict, ":11000", ":0", ":1", ":1"});
+      }
+    }
+    const auto arguments = h.MoveTo(1);
+    EXPECT_EQ(!arguments.at("other_server_at").empty(), has_served);
+    EXPECT_EQ(arguments.at("seen_till"), has_served ? "777" : "");
+  }
+}
+
+TEST(ReplicaWatchTest, AConnectionWithoutAWatchCountsAsHavingServed) {
+  EngineOptions options = EngineHarness::OptionsFor(1);
+  options.admission.acknowledged_warnings = {"lost-replicas"};
+  Watching h(options);
+  h.Admit(0);
+  EXPECT_NE(h.MoveTo(1).at("other_server_at"), "");
+}
+
+TEST(ReplicaWatchTest, ARefusedConnectionDoesNotUndoAnEarlierOneToTheSameServer) {
+  Watching h;
+  h.Start();
+  h.MoveTo(0);
+  h.Refuse("CUT");
+  h.Admit(0);
+  EXPECT_NE(h.MoveTo(1).at("other_server_at"), "");
+}
+
+TEST(ReplicaWatchTest, AfterARefusedServerOnlyAThirdOneLearnsOfTheServerThatHasServed) {
+  for (const int next_server : {0, 2}) {
+    Watching h;
+    h.Start();
+    h.MoveTo(1);
+    h.Refuse("CUT");
+    h.Admit(0);
+    EXPECT_EQ(h.MoveTo(next_server).at("other_server_at").empty(), next_server == 0);
   }
 }
 
@@ -362,7 +499,7 @@ TEST(ReplicaWatchTest, InfoShowsWhetherReplicasCanBeWatched) {
   for (const auto& [line, can_be_watched] : cases) {
     ServerInfo info;
     ASSERT_TRUE(ParseInfo(line, info));
-    EXPECT_EQ(info.lists_replicas, can_be_watched) << line;
+    EXPECT_EQ(info.listed_replicas, can_be_watched ? 1 : 0) << line;
   }
 }
 

@@ -17,9 +17,11 @@ struct Facts {
   std::string replication_id = "id";
   int offset = 100;
   int copied_offset = -1;
+  bool awaits_file = false;
 };
 const Facts kPlain = {};
 const Facts kWithFile = {.lacks_file = false};
+const Facts kWritingFirstFile = {.awaits_file = true};
 const Facts kBehind = {.replicas = 1, .copied_offset = 99};
 const Facts kCaughtUp = {.replicas = 1, .offset = 200, .copied_offset = 100};
 
@@ -46,7 +48,7 @@ class Keeping : public EngineHarness {
     const auto number = [](int value) { return ":" + std::to_string(value); };
     Answer(node, {facts.policy, number(facts.lacks_file), number(facts.replicas),
                   number(facts.expects_replica), number(facts.has_backlog), facts.replication_id,
-                  number(facts.offset), number(facts.copied_offset)});
+                  number(facts.offset), number(facts.copied_offset), number(facts.awaits_file)});
     Advance(0ms);
   }
   void ConnectSeat(int seat, int server) {
@@ -245,12 +247,64 @@ TEST(SurvivalCheckTest, MissingReplicasAreATemporaryProblem) {
 TEST(SurvivalCheckTest, UsersWhoAcceptFailoversNeedNoReplicaThatIsUpToDate) {
   EngineOptions trusting = EngineHarness::OptionsFor(1);
   trusting.admission.trust_failover = true;
-  for (const EngineOptions& options : {Acknowledging("fail-over"), trusting}) {
+  for (const EngineOptions& options : {Acknowledging("lost-replicas"), trusting}) {
     EXPECT_TRUE(OneServer(options).IsGranted(kBehind));
     EXPECT_TRUE(OneServer(options).IsGranted({.expects_replica = true}));
     EXPECT_TRUE(OneServer(options).IsGranted({.has_backlog = true}));
     EXPECT_TRUE(IsMisconfigured(OneServer(options).RefusalOf(kPlain)));
   }
+}
+
+TEST(SurvivalCheckTest, AcknowledgingTheFailOverWarningDoesNotSkipTheWaitForReplicas) {
+  OneServer h(Acknowledging("fail-over"));
+  h.Keep(kBehind);
+  EXPECT_EQ(h.StayBehind(), 2500ms);
+  EXPECT_TRUE(
+      IsNoQuorum(OneServer(Acknowledging("fail-over")).RefusalOf({.expects_replica = true})));
+  EXPECT_TRUE(
+      IsMisconfigured(OneServer(Acknowledging("fail-over")).RefusalOf({.has_backlog = true})));
+}
+
+TEST(SurvivalCheckTest, TheFirstAppendOnlyFileIsATemporaryProblem) {
+  OneServer h;
+  const absl::Status status = h.RefusalOf(kWritingFirstFile);
+  EXPECT_TRUE(IsNoQuorum(status)) << status;
+  EXPECT_THAT(status.ToString(), AllOf(HasSubstr("still writing its first append-only file"),
+                                       Not(HasSubstr("replicas"))));
+  EXPECT_FALSE(h.failure().may_stay_taken);
+}
+
+TEST(SurvivalCheckTest, AWaitingCallTakesTheLockOnceTheFirstFileIsWritten) {
+  OneServer h;
+  h.Acquire(kWaiting);
+  h.Show(kWritingFirstFile);
+  h.Advance(1s);
+  h.Show(kWithFile);
+  EXPECT_EQ(h.Waiting(0), "acquire");
+}
+
+TEST(SurvivalCheckTest, ALockThatIsKeptAlreadyWaitsBrieflyForTheFirstFile) {
+  OneServer h;
+  h.Keep(kWithFile);
+  h.Show(kWritingFirstFile);
+  h.Advance(50ms);
+  EXPECT_FALSE(h.done());
+  h.Show(kWithFile);
+  h.Extended(0);
+  EXPECT_TRUE(h.acquired());
+}
+
+TEST(SurvivalCheckTest, TheFirstFileIsNotAwaitedWhereNoFileIsNeeded) {
+  EXPECT_TRUE(OneServer(Acknowledging("persistence")).IsGranted(kWritingFirstFile));
+  EXPECT_TRUE(OneServer().IsGranted({.replicas = 1, .copied_offset = 100, .awaits_file = true}));
+  EXPECT_TRUE(IsNoQuorum(OneServer(Acknowledging("lost-replicas")).RefusalOf(kWritingFirstFile)));
+}
+
+TEST(SurvivalCheckTest, TheFirstFileHidesNoOtherProblem) {
+  EXPECT_TRUE(
+      IsMisconfigured(OneServer().RefusalOf({.policy = "allkeys-lru", .awaits_file = true})));
+  EXPECT_THAT(OneServer().RefusalOf({.replicas = 1, .awaits_file = true}).ToString(),
+              HasSubstr("fewer than half of its replicas"));
 }
 
 TEST(SurvivalCheckTest, SeatsOnOneMasterAreChecked) {

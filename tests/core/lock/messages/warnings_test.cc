@@ -42,14 +42,15 @@ TEST(WarningsTest, UnnamedSentinelsAndIoThreadsAreWarnedOf) {
     greeting.group.emplace().sentinels = 3;
     greeting.group->named_sentinels = risky ? 2 : 3;
     h.Connect(0, greeting);
-    for (const char* words : {"lists only 2 of its 3 Sentinels", "Set io-threads 1"}) {
+    for (const char* words :
+         {"lists only 2 of its 3 Sentinels", "set min-replicas-to-write", "Set io-threads 1"}) {
       EXPECT_EQ(WarningText(h.admission, 0).find(words) != std::string::npos, risky) << words;
     }
   }
 }
 
 TEST(WarningsTest, OnlyKnownWarningsCanBeAcknowledged) {
-  std::vector<std::string> names = {"hidden-fail-over"};
+  std::vector<std::string> names = {"hidden-fail-over", "lost-replicas"};
   EXPECT_TRUE(CheckWarningNames(names).ok());
   EXPECT_EQ(
       WarningUnlessAcknowledged(WarningKind::kHiddenFailOver, {"risky"}, names, SettingStyle::kKeys)

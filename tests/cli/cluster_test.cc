@@ -239,6 +239,21 @@ TEST_F(ClusterProgramTest, TheAdviceToUseClusterModeMentionsKeptLocks) {
   EXPECT_THAT(end.err, AllOf(HasSubstr("--cluster"), HasSubstr("kept locks")));
 }
 
+// Expects this state for all seats, in one line of text and in JSON.
+void ExpectReplicaWatch(const std::string& state, const Words& env) {
+  const Words parts = absl::StrSplit(RunAlone({"doctor"}, env).out, "\nreplica watch");
+  ASSERT_THAT(parts, SizeIs(2)) << LastFinished();
+  EXPECT_THAT(parts[1], StartsWith(": " + state + "\n"));
+  const Json seats = Json::parse(RunAlone({"doctor", "--json"}, env).out)["nodes"];
+  ASSERT_FALSE(seats.empty());
+  for (const Json& seat : seats) EXPECT_EQ(seat.value("replica_watch", ""), state);
+}
+
+TEST_F(ClusterProgramTest, DoctorSaysThatSeveralShardsNeedNoReplicaWatch) {
+  ExpectReplicaWatch("off, because a cluster with several shards stops a cut-off master by itself",
+                     {"HOLDFAST_CLUSTER=" + cluster_[0].url()});
+}
+
 TEST(OneShardTest, DoctorAndInitWarnOnlyIfTheNodeTimeoutIsTooShortForTheWatch) {
   RedisCluster cluster(1, 1, {.node_timeout_ms = 2000});
   const Words env = {"HOLDFAST_CLUSTER=" + cluster[0].url(),
@@ -251,6 +266,7 @@ TEST(OneShardTest, DoctorAndInitWarnOnlyIfTheNodeTimeoutIsTooShortForTheWatch) {
     EXPECT_EQ(end.exit_status, 1) << end;
     EXPECT_THAT(end.out, AllOf(warns, HasSubstr("second replica"), Not(HasSubstr("coverage"))));
   }
+  ExpectReplicaWatch("off, because cluster-node-timeout is below 3 s", env);
 
   ASSERT_EQ(cluster[0].Command({"CONFIG", "SET", "min-replicas-to-write", "1"}), "OK");
   EXPECT_THAT(RunAlone({"doctor"}, env).out, AllOf(warns, HasSubstr("writes for 12 s")));
@@ -261,7 +277,8 @@ TEST(OneShardTest, DoctorAndInitWarnOnlyIfTheNodeTimeoutIsTooShortForTheWatch) {
   EXPECT_EQ(notes.size(), 2U) << "one note for all seats: " << LastFinished();
   ASSERT_EQ(cluster[0].Command({"CONFIG", "SET", "min-replicas-max-lag", "2"}), "OK");
   EXPECT_TRUE(Eventually(passes));
-  EXPECT_THAT(LastFinished().out, Not(HasSubstr("hears"))) << "the master now stops by itself";
+  EXPECT_THAT(LastFinished().out, HasSubstr("hears 1 of 1 replica"));
+  ExpectReplicaWatch("on", env);
   for (const std::string field : {"overlap", "checked"}) {
     EXPECT_EQ(cluster[0].Command({"HEXISTS", GuardOf("{fjl}"), field}), "0") << field;
   }

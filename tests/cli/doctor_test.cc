@@ -25,7 +25,7 @@ class DoctorTest : public ProgramTest {
   }
 };
 
-TEST_F(DoctorTest, NotesTheWatchOfAMasterThatWouldGoOnAfterAFailOver) {
+TEST_F(DoctorTest, NotesTheWatchOfAMasterWhateverItsMinReplicasToWrite) {
   RedisServer replica(Durability::kNone);
   replica.Command({"REPLICAOF", "127.0.0.1", std::to_string(nodes_[0].port())});
   ASSERT_TRUE(Eventually([this] {
@@ -34,9 +34,9 @@ TEST_F(DoctorTest, NotesTheWatchOfAMasterThatWouldGoOnAfterAFailOver) {
   const auto is_watched = [this] { return Examine(0)["nodes"][0].contains("watched_replicas"); };
   EXPECT_TRUE(is_watched());
   nodes_[0].Command({"CONFIG", "SET", "min-replicas-to-write", "1", "min-replicas-max-lag", "0"});
-  EXPECT_TRUE(is_watched()) << "a lag of 0 turns min-replicas-to-write off";
+  EXPECT_TRUE(is_watched());
   nodes_[0].Command({"CONFIG", "SET", "min-replicas-max-lag", "60"});
-  EXPECT_FALSE(is_watched());
+  EXPECT_TRUE(is_watched()) << "somebody may lower min-replicas-to-write later";
   EXPECT_EQ(Examine(0)["flawless"], true);
   EXPECT_EQ(nodes_[0].Command({"HGET", "holdfast:guard", "overlap"}), "62000");
 }
@@ -52,6 +52,11 @@ TEST(DoctorOfHiddenReplicasTest, WarnsBecauseTheyCannotBeWatched) {
   EXPECT_THAT(end.out, AllOf(HasSubstr("it has 1 replica "), HasSubstr("two holders"),
                              HasSubstr("Set min-replicas-to-write 1"),
                              HasSubstr("all applications whenever that replica is down")));
+
+  const std::string state = "off, because INFO does not show the replicas to scripts";
+  EXPECT_THAT(end.out, HasSubstr("\nreplica watch: " + state + "\n"));
+  const Json report = Json::parse(RunAlone({"doctor", "--json", "--nodes", peer.url()}).out);
+  EXPECT_EQ(report["nodes"][0]["replica_watch"], state);
 }
 
 TEST(DoctorOfRedis8Test, SaysWhyThreadsAreNotDurable) {

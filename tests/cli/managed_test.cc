@@ -105,6 +105,9 @@ TEST_F(ManagedTest, InitAndDoctorPassAndDoctorSaysWhatStopsLocks) {
             Json({{"expected", 1}, {"heard", 1}}));
 
   Configure("acknowledgedWarnings: [fail-over]");
+  EXPECT_THAT(Run({"doctor"}).out, HasSubstr("Locks stop there"));
+
+  Configure("acknowledgedWarnings: [lost-replicas]");
   EXPECT_THAT(Run({"doctor"}).out, Not(HasSubstr("Locks stop there")));
   EXPECT_FALSE(RunForJson({"doctor"})["nodes"][0].contains("watched_replicas"));
 }

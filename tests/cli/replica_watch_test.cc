@@ -55,6 +55,18 @@ TEST_F(SilentReplicaTest, DoctorExplainsTheOutage) {
   EXPECT_THAT(node["reason"].get<std::string>(), ExplainsSilentReplicas(/*had=*/1, /*hears=*/0));
 }
 
+TEST_F(SilentReplicaTest, OnlyTheAcknowledgmentThatTheRefusalNamesLetsLocksGoOn) {
+  ASSERT_NO_FATAL_FAILURE(CutOff());
+  EXPECT_THAT(LastFinished().err, HasSubstr("HOLDFAST_ACKNOWLEDGED_WARNINGS=lost-replicas"));
+  const auto status_with = [this](const std::string& name) {
+    const Words variables = {"HOLDFAST_NODES=" + UrlWithTimeout(service_.master().url()),
+                             "HOLDFAST_ACKNOWLEDGED_WARNINGS=" + name};
+    return RunAlone({"run", "-n", "a", "--", "true"}, variables).exit_status;
+  };
+  EXPECT_EQ(status_with("fail-over"), 69) << LastFinished();
+  EXPECT_EQ(status_with("lost-replicas"), 0) << LastFinished();
+}
+
 TEST_F(SilentReplicaTest, RunSaysWhyItHasLostItsLock) {
   const auto holder = Start({"run", "--ttl=4s", "a", "--", "sh", "-c", "echo up; exec sleep 60"});
   ASSERT_TRUE(holder->WaitForOutput("up"));

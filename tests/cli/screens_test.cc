@@ -135,6 +135,7 @@ TEST_F(ScreensTest, Doctor) {
   NODE  no  cannot connect: Connection refused
   NODE  yes
   Check that the server is running, and that its address is correct.
+replica watch: on
 restart: not yet: stopping another server would leave no quorum
   Start the servers that are down, and wait until the nodes vote.
 )");

@@ -1,4 +1,4 @@
-// The commands on a Sentinel group.
+// The commands on a Sentinel group whose servers have the default settings of Redis.
 #include "cli/program.h"
 
 namespace holdfast::testing::sentinel_test {
@@ -18,7 +18,25 @@ class SentinelProgramTest : public ::testing::Test {
  protected:
   Finished Run(const Words& words) const { return RunAlone(words, env_); }
 
-  SentinelServers servers_{{.server = {.durability = Durability::kNone, .password = "s3cr3t-1"},
+  // Makes two Sentinels `fail`, and checks what a holder and new clients say.
+  void ExpectLocksStopWithOneSentinel(void (RedisServer::*fail)()) {
+    Process holder(ProgramWith({"run", "a", "--", "sh", "-c", "echo in; exec sleep 600"}), env_);
+    ASSERT_TRUE(holder.WaitForOutput("in")) << holder.Wait();
+    (servers_.sentinel(2).*fail)();
+    ExpectEnd(Run({"doctor"}), 1, "only 2 of 3 Sentinels answer, and locks stop with fewer than 2");
+    ExpectEnd(Run({"run", "-w", "20s", "b", "--", "true"}), 0, "");
+
+    (servers_.sentinel(1).*fail)();
+    const std::string count = "1 of 3 Sentinels answers, and 2 must name the same master";
+    ExpectEnd(Run({"doctor"}), 69, count);
+    ExpectEnd(Run({"doctor", "--json"}), 69, count);
+    ExpectEnd(Run({"run", "-n", "b", "--", "true"}), 69, count);
+    ExpectEnd(holder.Wait(), 74, count);
+  }
+
+  SentinelServers servers_{{.min_replicas = 0,
+                            .max_lag_s = 10,
+                            .server = {.durability = Durability::kNone, .password = "s3cr3t-1"},
                             .sentinel = {.durability = Durability::kNone, .password = "s3cr3t-2"}}};
   const std::string list_ = absl::StrJoin(servers_.group().sentinels, ",");
   const Words env_ = {"HOLDFAST_SENTINEL=" + list_,
@@ -50,18 +68,31 @@ TEST_F(SentinelProgramTest, EveryCommandWorks) {
   }
 }
 
-TEST_F(SentinelProgramTest, DoctorChecksTheMasterAndItsReplicas) {
-  const Finished fine = Run({"doctor", "--json"});
-  EXPECT_THAT(fine.out, AllOf(HasSubstr("\"queues\":true"), Not(HasSubstr("min-replicas"))));
-  servers_.server(2).Command({"CONFIG", "SET", "min-replicas-to-write", "0"});
-  ExpectEnd(Run({"doctor"}), 1, "failover to " + servers_.server(2).address() + " the group");
+TEST_F(SentinelProgramTest, DoctorApprovesOfTheGroupAndWatchesItsReplicas) {
+  const Finished end = Run({"doctor"});
+  ExpectEnd(end, 0, "\nreplica watch: on\n");
+  EXPECT_THAT(end.out, Not(AnyOf(HasSubstr("warning"), HasSubstr("min-replicas"))));
+  const Json node = Json::parse(Run({"doctor", "--json"}).out)["nodes"][0];
+  EXPECT_EQ(node["queues"], true);
+  EXPECT_EQ(node["watched_replicas"], Json({{"expected", 2}, {"heard", 2}}));
+
+  EXPECT_THAT(RunAlone({"doctor"}, With(env_, {"HOLDFAST_TRUST_FAILOVER=true"})).out,
+              HasSubstr("\nreplica watch: on\n"));
+}
+
+TEST_F(SentinelProgramTest, MessagesCountTheSentinelsIfSomeAreDown) {
+  ExpectLocksStopWithOneSentinel(&RedisServer::Kill);
+}
+
+TEST_F(SentinelProgramTest, MessagesCountTheSentinelsIfSomeHang) {
+  ExpectLocksStopWithOneSentinel(&RedisServer::Stop);
+}
+
+TEST_F(SentinelProgramTest, AWrongGroupNameIsReported) {
+  const Words acquire = {"acquire", "--ttl", "10s", "a", "--sentinel-master", "other"};
+  ExpectEnd(Run(acquire), 78, "no Sentinel knows the group other");
   servers_.sentinel(2).Kill();
-  ExpectEnd(Run({"doctor"}), 1, "only 2 of 3 Sentinels reply");
-  servers_.server(0).Command({"CONFIG", "SET", "min-replicas-to-write", "0"});
-  ExpectEnd(Run({"doctor"}), 78, "set min-replicas-to-write 1");
-  ExpectEnd(Run({"run", "a", "--", "true"}), 78, "set min-replicas-to-write 1");
-  ExpectEnd(Run({"acquire", "--ttl", "10s", "a", "--sentinel-master", "other"}), 78,
-            "no group of this name");
+  ExpectEnd(Run(acquire), 78, "no group of this name");
 }
 
 TEST_F(SentinelProgramTest, ASentinelUnderTwoNamesCountsOnce) {
@@ -70,7 +101,7 @@ TEST_F(SentinelProgramTest, ASentinelUnderTwoNamesCountsOnce) {
   servers_.sentinel(1).Kill();
   ExpectEnd(RunAlone({"doctor", "--sentinel", twice + "," + servers_.group().sentinels[1],
                       "--sentinel-master", "redis://:s3cr3t-1@mymaster"}),
-            69, "2 of 2 Sentinels must name");
+            69, "1 of 2 Sentinels answers, and 2 must name");
 }
 
 TEST_F(SentinelProgramTest, TheSchedulerNoticesAChangedGroup) {

@@ -5,10 +5,19 @@
 namespace holdfast::testing::sentinel_test {
 namespace {
 
+using std::chrono::steady_clock;
+
+constexpr seconds kLease{6};
+constexpr seconds kMaxTtl{1};
 constexpr AcquireOptions kPatiently = {.ttl = 1s, .wait = 2 * kPatience};
 
+// The servers have Redis's default settings.
+GroupSetup DefaultGroup(int servers, int sentinels) {
+  return {.servers = servers, .sentinels = sentinels, .min_replicas = 0, .max_lag_s = 10};
+}
+
 BlockingClient ClientOf(const SentinelGroup& group) {
-  return NewClient({.max_ttl = 1s, .sentinel_groups = {group}}, kNoWait);
+  return NewClient({.max_ttl = kMaxTtl, .sentinel_groups = {group}}, kNoWait);
 }
 
 NodeStatus StatusOf(const BlockingClient& client) { return client.Nodes().value().front(); }
@@ -22,7 +31,7 @@ bool ComesToUse(const BlockingClient& client, const RedisServer& server) {
 }
 
 TEST(SentinelTest, LocksCommandsAndSubscriptionsFollowAFailOver) {
-  SentinelServers servers;
+  SentinelServers servers({.max_lag_s = 3});
   const BlockingClient client = ClientOf(servers.group());
   const std::uint64_t fence = client.Acquire("a", kPatiently).value().fence();
   EXPECT_EQ(StatusOf(client).node, kGroupName);
@@ -31,11 +40,11 @@ TEST(SentinelTest, LocksCommandsAndSubscriptionsFollowAFailOver) {
   const auto subscription = redis.Subscribe("news", [&](const Message&) { ++messages; });
   ASSERT_THAT(subscription, IsOk());
 
-  const auto before = std::chrono::steady_clock::now();
+  const auto before = steady_clock::now();
   RedisServer& master = servers.server(servers.FailOver());
   ASSERT_TRUE(ComesToUse(client, master));
   EXPECT_GT(client.Acquire("a", kPatiently).value().fence(), fence);
-  EXPECT_GE(std::chrono::steady_clock::now() - before, 5'500ms);  // F7: max_ttl + 1.5 T
+  EXPECT_GE(steady_clock::now() - before, 8'500ms);  // F7: max_ttl + 1.5 T
   EXPECT_TRUE(Eventually([&] {
     return redis.Execute({"SET", "k", "v"}).ok() && master.Command({"GET", "k"}) == "v";
   }));
@@ -54,10 +63,10 @@ TEST(SentinelTest, OnlyAMajorityOfSentinelsNamesTheMaster) {
 
   servers.sentinel(2).Kill();
   const BlockingClient late = ClientOf(servers.group());
-  EXPECT_TRUE(ComesToSay(late, "2 of 3 Sentinels must name the same master"));
+  EXPECT_TRUE(ComesToSay(late, "2 of 3 Sentinels answer, and 2 must name the same master"));
   servers.sentinel(0).Kill();
   servers.sentinel(1).Kill();
-  EXPECT_TRUE(ComesToSay(late, "no Sentinel answers"));
+  EXPECT_TRUE(ComesToSay(late, "0 of 3 Sentinels answer"));
   EXPECT_THAT(late.Acquire("b", {.ttl = 1s}), FailsAs(IsNoQuorum));
   for (int i = 0; i < 3; ++i) servers.sentinel(i).Restart();
   EXPECT_THAT(late.Acquire("b", kPatiently), IsOk());
@@ -101,31 +110,77 @@ TEST(SentinelTest, AnIdleClientGivesUpASilentMaster) {
   EXPECT_THAT(client.Acquire("b", kPatiently), IsOk());
 }
 
-// F8
-TEST(SentinelTest, AnUnsafeGroupIsRefusedUntilItsSettingsAreCorrected) {
-  SentinelServers servers({.sentinels = 1, .min_replicas = 0});
-  const BlockingClient client = ClientOf(servers.group());
-  const absl::Status refusal = client.Acquire("a", kPatiently).status();
-  EXPECT_TRUE(IsMisconfigured(refusal));
-  EXPECT_THAT(refusal.ToString(), HasSubstr("set min-replicas-to-write 1"));
-  EXPECT_THAT(client.redis().value().Execute({"SET", "k", "v"}), IsOk());
-  servers.server(0).Command({"CONFIG", "SET", "min-replicas-to-write", "1"});
-  EXPECT_TRUE(Eventually([&] { return client.Acquire("a", {.ttl = 1s}).ok(); }));
+TEST(SentinelTest, AGroupWithDefaultSettingsGrantsLocksAndIsWatched) {
+  const SentinelServers servers(DefaultGroup(/*servers=*/3, /*sentinels=*/3));
+  const BlockingClient client = NewClient({.sentinel_groups = {servers.group()}});
+  const auto lock = client.Acquire("a");
+  ASSERT_THAT(lock, IsOk());
+  const NodeStatus status = StatusOf(client);
+  EXPECT_EQ(status.warning, "");
+  EXPECT_EQ(status.replica_watch, WatchMode::kOn);
+  EXPECT_EQ(status.watched_replicas.value().expected, 2);
+
+  const BlockingClient trusting =
+      NewClient({.sentinel_groups = {servers.group()}, .trust_failover = true});
+  EXPECT_THAT(trusting.Acquire("a"), FailsAs(IsHeldByOther));
+  EXPECT_EQ(StatusOf(trusting).replica_watch, WatchMode::kOn);
 }
 
-TEST(SentinelTest, ABackupIsNoReplica) {
-  SentinelServers servers({.sentinels = 1, .max_lag_s = 60});
-  servers.server(0).Command({"CONFIG", "SET", "repl-diskless-sync-delay", "600"});
-  Process backup(
-      {ServerCli(), "-p", std::to_string(servers.server(0).port()), "--rdb", "/dev/null"});
-  ASSERT_TRUE(Eventually(
-      [&] { return FieldOf(servers.server(0).Command({"INFO"}), "connected_slaves") == "3"; }));
-  servers.Monitor(0, 0);
+TEST(SentinelTest, AGroupWithoutReplicasGrantsLocks) {
+  const SentinelServers servers(DefaultGroup(/*servers=*/1, /*sentinels=*/1));
+  const BlockingClient client = ClientOf(servers.group());
+  EXPECT_THAT(client.Acquire("a", kPatiently), IsOk());
+  EXPECT_EQ(StatusOf(client).warning, "");
+}
+
+// F8
+TEST(SentinelTest, AConnectedClientStopsWithoutAMajorityAndThenGoesOnWithItsLock) {
+  constexpr char kExplanation[] = "1 of 3 Sentinels answers, and 2 must name the same master";
+  SentinelServers servers(DefaultGroup(/*servers=*/1, /*sentinels=*/3));
+  const BlockingClient client = NewClient({.max_ttl = 2min, .sentinel_groups = {servers.group()}});
+  BlockingLock lock = client.Acquire("held", {.ttl = 2min}).value();
+
+  servers.sentinel(1).Kill();
+  servers.sentinel(2).Kill();
+  const auto killed_at = steady_clock::now();
+  auto last_granted_call = killed_at;
   ASSERT_TRUE(Eventually([&] {
-    return servers.sentinel(0).Command({"SENTINEL", "MASTER", kGroupName}).find("num-slaves\n3") !=
-           std::string::npos;
+    const auto called_at = steady_clock::now();
+    auto other = client.Acquire("other");
+    if (!other.ok()) return true;
+    last_granted_call = called_at;
+    other->Release().IgnoreError();
+    return false;
   }));
-  EXPECT_THAT(ClientOf(servers.group()).Acquire("a", kPatiently), IsOk());
+  EXPECT_LT(last_granted_call - killed_at, kLease);
+  EXPECT_TRUE(ComesToSay(client, kExplanation)) << StatusOf(client).reason;
+  EXPECT_FALSE(StatusOf(client).ready);
+  const auto is_explained = StatusIs(absl::StatusCode::kUnavailable, HasSubstr(kExplanation));
+  EXPECT_THAT(client.Acquire("new"), AllOf(FailsAs(IsNoQuorum), is_explained));
+  EXPECT_THAT(lock.Extend(2min), is_explained);
+
+  servers.sentinel(1).Restart();
+  AwaitNodes(client, 1);
+  EXPECT_THAT(lock.Extend(2min), IsOk());
+  EXPECT_THAT(client.Acquire("new"), IsOk());
+  EXPECT_EQ(client.GetStats().value().node_quarantines, 0U);
+}
+
+// F8: it may have been promoted just before, so its predecessor may still have clients.
+TEST(SentinelTest, TheQuarantineOfAnEmptiedMasterIncludesTheLease) {
+  SentinelServers servers(DefaultGroup(/*servers=*/1, /*sentinels=*/1));
+  servers.server(0).Kill();
+  const auto emptied_at = steady_clock::now();
+  servers.server(0).RestartEmpty();
+  const BlockingClient client = ClientOf(servers.group());
+  std::optional<milliseconds> votes_in;
+  ASSERT_TRUE(Eventually([&] {
+    votes_in = StatusOf(client).votes_in;
+    return votes_in.has_value();
+  }));
+  constexpr seconds kQuarantine = kMaxTtl + kLease;
+  EXPECT_GE(steady_clock::now() + *votes_in - emptied_at, kQuarantine);
+  EXPECT_LE(*votes_in, kQuarantine + 1s) << "min-replicas-max-lag has no effect on this master";
 }
 
 TEST(SentinelTest, MistakesInTheOptionsEndAWaitAtOnce) {

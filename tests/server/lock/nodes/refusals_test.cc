@@ -3,7 +3,6 @@
 #include <filesystem>
 
 #include "server/suite.h"
-#include "support/sentinel_servers.h"
 
 namespace holdfast::testing::refusals_test {
 namespace {
@@ -119,24 +118,6 @@ TEST(LargeReplyTest, AnInfoWithThousandsOfDatabasesKeepsTheConnection) {
       {"SCRIPT", "FLUSH"});  // The client then checks with INFO that it has the same server.
   EXPECT_THAT(client.Acquire("b"), IsOk());
   EXPECT_EQ(FieldOf(server.Command({"INFO"}), "total_connections_received"), connections);
-}
-
-TEST(LargeReplyTest, ASentinelMayRememberHundredsOfReplicas) {
-  RedisServer master;
-  master.Command({"SET", "price", "42"});
-  const std::string port = std::to_string(master.port());
-  std::vector<std::string> settings = {"--sentinel", "monitor", "main", "127.0.0.1", port, "1"};
-  for (int host = 2; host < 250; ++host) {  // The master listens only at 127.0.0.1.
-    settings.insert(settings.end(),
-                    {"--sentinel", "known-replica", "main", absl::StrCat("127.0.0.", host), port});
-  }
-  RedisServer sentinel({.durability = Durability::kNone, .more = settings, .sentinel = true});
-  const SentinelGroup group = {.name = "main", .sentinels = {sentinel.url()}};
-  const BlockingRedis redis =
-      BlockingRedis::Create(WithPatience(RedisOptions{.sentinel = group})).value();
-  const auto price = BlockingCache::Create(redis)->Get("price");
-  ASSERT_THAT(price, IsOk());
-  EXPECT_EQ(*price, "42");
 }
 
 }  // namespace

@@ -36,6 +36,18 @@ class ReplicaWatchTest : public ::testing::Test {
 
   ClientOptions Options() const { return {.nodes = {service_->url()}}; }
 
+  ClientOptions OptionsAcknowledging(const std::string& warning) const {
+    return {.nodes = {service_->url()}, .acknowledged_warnings = {warning}};
+  }
+
+  void Configure(const std::string& setting, const std::string& value) {
+    ASSERT_EQ(master().Command({"CONFIG", "SET", setting, value}), "OK");
+  }
+
+  bool ListsNoReplica() {
+    return FieldOf(master().Command({"INFO", "replication"}), "connected_slaves") == "0";
+  }
+
   ClientOptions OptionsWithLog() {
     const auto keep = [this](std::string_view line) {
       const std::lock_guard guard(mutex_);
@@ -77,6 +89,7 @@ TEST_F(ReplicaWatchTest, AHealthyPairGivesNoWarning) {
   EXPECT_THAT(client.Acquire("a"), IsOk());
   const NodeStatus status = NodeOf(client);
   EXPECT_EQ(status.warning, "");
+  EXPECT_EQ(status.replica_watch, WatchMode::kOn);
   ASSERT_TRUE(status.watched_replicas.has_value());
   EXPECT_EQ(status.watched_replicas->expected, 1);
   EXPECT_EQ(status.watched_replicas->heard, 1);
@@ -217,9 +230,9 @@ TEST_F(ReplicaWatchTest, AHolderLearnsWhyItHasLostItsLock) {
 
 TEST_F(ReplicaWatchTest, IsOffForClientsThatHaveChosenSo) {
   StartService();
-  const BlockingClient watching = NewClient(Options());
+  const BlockingClient watching = NewClient(OptionsAcknowledging("fail-over"));
   const BlockingClient choosers[] = {
-      NewClient({.nodes = {service_->url()}, .acknowledged_warnings = {"fail-over"}}),
+      NewClient(OptionsAcknowledging("lost-replicas")),
       NewClient({.nodes = {service_->url()}, .trust_failover = true})};
   ASSERT_NO_FATAL_FAILURE(CutOff(watching));
   ASSERT_NO_FATAL_FAILURE(AwaitLongSilence());
@@ -227,6 +240,54 @@ TEST_F(ReplicaWatchTest, IsOffForClientsThatHaveChosenSo) {
     EXPECT_THAT(client.Acquire("a").value().Release(), IsOk());
     EXPECT_FALSE(NodeOf(client).watched_replicas.has_value());
   }
+  EXPECT_EQ(NodeOf(choosers[0]).replica_watch, WatchMode::kAcknowledged);
+  EXPECT_EQ(NodeOf(choosers[1]).replica_watch, WatchMode::kTrustedFailover);
+  EXPECT_EQ(NodeOf(watching).replica_watch, WatchMode::kOn);
+  EXPECT_THAT(watching.Acquire("a"),
+              StatusIs(absl::StatusCode::kUnavailable, HasSubstr("lost-replicas")));
+}
+
+// F17
+TEST_F(ReplicaWatchTest, ProtectsAClientThatConnectedBeforeMinReplicasWasLowered) {
+  StartService();
+  Configure("min-replicas-to-write", "1");
+  const BlockingClient client = NewClient(Options());
+  Configure("min-replicas-to-write", "0");
+  ASSERT_NO_FATAL_FAILURE(CutOff(client));
+  EXPECT_THAT(client.Acquire("a"), StatusIs(absl::StatusCode::kUnavailable,
+                                            ExplainsSilentReplicas(/*had=*/1, /*hears=*/0)));
+}
+
+// F19
+TEST_F(ReplicaWatchTest, OnlyAClientThatTheOldMasterHasServedStartsASecondQuarantine) {
+  StartService();
+  RedisServer& successor = service_->replica();
+  const auto options_for = [](const std::string& url) {
+    return ClientOptions{.nodes = {url}, .max_ttl = 1s, .membership = "service"};
+  };
+  const auto quarantine_end = [&] { return successor.Command({"HGET", "holdfast:guard", "till"}); };
+  ASSERT_TRUE(Hears(NewClient(options_for(service_->url())), 1));
+  service_->AwaitCopies();
+  service_->Silence();
+  ASSERT_EQ(successor.Command({"REPLICAOF", "NO", "ONE"}), "OK");
+  const BlockingClient early = NewClient(options_for(successor.url()));
+  const std::string first_end = quarantine_end();
+
+  // The address still leads to the old master.
+  ASSERT_NO_FATAL_FAILURE(AwaitLongSilence());
+  const BlockingClient refused = NewClient(options_for(service_->url()), kNoWait);
+  ASSERT_TRUE(Eventually([&] { return IsStopped(refused); }));
+  ClientOptions unwatched = options_for(service_->url());
+  unwatched.acknowledged_warnings = {"lost-replicas"};
+  const BlockingClient served = NewClient(unwatched);
+
+  service_->LeadAddressTo(successor);
+  ASSERT_THAT(refused.Acquire("a", {.ttl = 1s, .wait = kPatience}), IsOk());
+  EXPECT_EQ(quarantine_end(), first_end);
+  EXPECT_EQ(refused.GetStats().value().node_quarantines, 0U);
+
+  master().Kill();
+  EXPECT_TRUE(Eventually([&] { return quarantine_end() != first_end; }));
 }
 
 TEST_F(ReplicaWatchTest, AClustersOnlyMasterIsWatchedToo) {
@@ -244,6 +305,74 @@ TEST_F(ReplicaWatchTest, AClustersOnlyMasterIsWatchedToo) {
   cluster[1].Continue();
   EXPECT_THAT(client.Acquire("a", kLong), IsOk());
   EXPECT_EQ(client.GetStats().value().node_quarantines, 0U);
+}
+
+// F14: the master lists neither a replica that it has dropped, nor one that has left.
+class DroppedReplicaTest : public ReplicaWatchTest {
+ protected:
+  // The replica is dropped before its silence alone would stop locks.
+  DroppedReplicaTest() { StartService({.max_lag = 4s}); }
+
+  // The client reads the master's limits when it connects.
+  void ConnectWith(const std::string& setting, const std::string& value) {
+    ASSERT_NO_FATAL_FAILURE(Configure(setting, value));
+    client_ = NewClient(Options());
+    ASSERT_TRUE(Eventually([this] { return Hears(*client_, 1); }));
+  }
+
+  // Writes more than the kernel's buffers take. Redis checks its limits only when it writes.
+  void OverflowBuffer() {
+    const std::string megabyte(1 << 20, 'x');
+    for (int i = 0; i < 32; ++i) master().Command({"SET", "load", megabyte});
+    ASSERT_TRUE(Eventually([this] {
+      master().Command({"SET", "load", "x"});
+      return ListsNoReplica();
+    }));
+  }
+
+  void ExpectNoLocksUntilTheReplicaIsBack() {
+    const BlockingClient newcomer = NewClient(Options(), kNoWait);
+    for (const BlockingClient& client : {newcomer, *client_}) {
+      ASSERT_TRUE(Eventually([&] { return IsStopped(client); }));
+      EXPECT_THAT(client.Acquire("a"), StatusIs(absl::StatusCode::kUnavailable,
+                                                ExplainsSilentReplicas(/*had=*/1, /*hears=*/0)));
+    }
+    service_->Resume();
+    EXPECT_THAT(client_->Acquire("a", kLong), IsOk());
+  }
+
+  std::optional<BlockingClient> client_;
+};
+
+TEST_F(DroppedReplicaTest, IsStillExpectedAfterTheHardBufferLimit) {
+  ASSERT_NO_FATAL_FAILURE(ConnectWith("client-output-buffer-limit", "replica 2mb 0 0"));
+  service_->Silence();
+  ASSERT_NO_FATAL_FAILURE(OverflowBuffer());
+  ExpectNoLocksUntilTheReplicaIsBack();
+}
+
+TEST_F(DroppedReplicaTest, IsStillExpectedAfterTheSoftBufferLimit) {
+  ASSERT_NO_FATAL_FAILURE(ConnectWith("client-output-buffer-limit", "replica 1gb 2mb 1"));
+  service_->Silence();
+  ASSERT_NO_FATAL_FAILURE(OverflowBuffer());
+  ExpectNoLocksUntilTheReplicaIsBack();
+}
+
+TEST_F(DroppedReplicaTest, IsStillExpectedAfterTheTimeout) {
+  ASSERT_NO_FATAL_FAILURE(ConnectWith("repl-timeout", "3"));
+  service_->Silence();
+  ASSERT_TRUE(Eventually([this] { return ListsNoReplica(); }));
+  ExpectNoLocksUntilTheReplicaIsBack();
+}
+
+TEST_F(DroppedReplicaTest, IsNotConfusedWithOneThatRestarts) {
+  ASSERT_NO_FATAL_FAILURE(ConnectWith("client-output-buffer-limit", "replica 4mb 2mb 1"));
+  service_->replica().Kill();
+  ASSERT_TRUE(Eventually([this] { return ListsNoReplica(); }));
+  const BlockingClient newcomer = NewClient(Options(), kNoWait);
+  EXPECT_THAT(newcomer.Acquire("a"), IsOk());
+  ASSERT_TRUE(Eventually([this] { return !NodeOf(*client_).watched_replicas; }));
+  EXPECT_THAT(client_->Acquire("b"), IsOk());
 }
 
 // The parameter is the servers' password.
@@ -338,9 +467,7 @@ TEST_F(SuspendedWatcherTest, ItsFirstCallFailsIfTheMasterWasReplacedMeanwhile) {
   StartService();
   const pid_t child = StartSuspendedClient();
   service_->Replace();
-  EXPECT_TRUE(Eventually([this] {
-    return FieldOf(master().Command({"INFO", "replication"}), "connected_slaves") == "0";
-  }));
+  EXPECT_TRUE(Eventually([this] { return ListsNoReplica(); }));
   std::this_thread::sleep_for(kShortOverlap);
   EXPECT_EQ(Continue(child), absl::StatusCode::kUnavailable);
   EXPECT_EQ(master().Command({"EXISTS", "lock:a"}), "0");

@@ -227,7 +227,7 @@ part_bindings() {
 part_chaos() {
   local seconds=15 failovers
   [[ -z $minutes ]] || seconds=$(( minutes * 60 / 4 / 15 ))
-  failovers=$(size 4 20)
+  failovers=$(size 5 20)
   check '3 nodes' "$bin/chaos" nodes 3 "$seconds"
   check '5 nodes' "$bin/chaos" nodes 5 "$seconds"
   check 'clocks that are set' "$bin/chaos" nodes 3 "$seconds" --clock-steps
@@ -244,6 +244,7 @@ part_chaos() {
   check 'changing logins, 1 node' "$bin/chaos" logins 1 "$seconds"
   check 'changing logins, 3 nodes' "$bin/chaos" logins 3 "$seconds"
   check "$failovers failovers with Sentinel" "$bin/chaos" sentinel "$failovers"
+  check 'Sentinel and min-replicas-to-write' "$bin/chaos" sentinel "$(size 2 8)" --min-replicas
 }
 
 part_restarts() {

@@ -42,8 +42,10 @@ int RunSubcommand(int argc, char** argv) {
 }
 
 void PrintUsage() {
-  fputs("usage: chaos sentinel FAILOVERS [--seed S] [--advised], with 1 to 1000 failovers\n",
-        stderr);
+  fputs(
+      "usage: chaos sentinel FAILOVERS [--seed S] [--advised] [--min-replicas], "
+      "with 1 to 1000 failovers\n",
+      stderr);
   for (const Scenario& scenario : kScenarios) {
     fprintf(stderr, "       chaos %s SERVERS SECONDS [--seed S]%s, with %d to %d servers\n",
             scenario.name, scenario.run == RunNodes ? " [--clock-steps]" : "",

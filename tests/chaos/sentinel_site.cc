@@ -45,10 +45,11 @@ std::string SentinelSite::Configuration(int number, const SentinelSettings& sett
                                           File(number, "socket"), "\n");
   const std::string master = absl::StrCat(host(0).address(), " ", kDataPort);
   if (number < kServers) {
-    return absl::StrCat(common, "port ", kDataPort, "\nsave \"\"\ndbfilename ", number, ".rdb\n",
-                        "repl-diskless-sync-delay 0\nmin-replicas-to-write 1\n",
-                        "min-replicas-max-lag ", settings.max_lag.count(), "\n",
-                        number == 0 ? "" : "replicaof " + master + "\n");
+    return absl::StrCat(
+        common, "port ", kDataPort, "\nsave \"\"\ndbfilename ", number, ".rdb\n",
+        "repl-diskless-sync-delay 0\n",
+        settings.needs_replica ? "min-replicas-to-write 1\nmin-replicas-max-lag 2\n" : "",
+        number == 0 ? "" : "replicaof " + master + "\n");
   }
   // After a split vote, Sentinels wait for twice the failover-timeout, whose default is 3 min.
   return absl::StrCat(common, "port ", kSentinelPort, "\nsentinel monitor ", kGroupName, " ",
@@ -59,10 +60,12 @@ std::string SentinelSite::Configuration(int number, const SentinelSettings& sett
 
 SentinelGroup SentinelSite::group() const {
   SentinelGroup group = {.name = kGroupName};
-  for (int i = kFirstSentinel; i < kFirstClient; ++i) {
-    group.sentinels.push_back("redis://" + host(i).address() + ":" + kSentinelPort);
-  }
+  for (int i = kFirstSentinel; i < kFirstClient; ++i) group.sentinels.push_back(UrlOf(i));
   return group;
+}
+
+std::string SentinelSite::UrlOf(int sentinel) const {
+  return "redis://" + host(sentinel).address() + ":" + kSentinelPort;
 }
 
 std::optional<int> SentinelSite::ServerAt(const std::string& address) const {
@@ -103,7 +106,9 @@ std::optional<int> SentinelSite::HealthyMaster() const {
   const std::optional<int> master = MasterNamedBy(kFirstSentinel);
   if (!master) return std::nullopt;
   const std::string info = Command(*master, {"INFO", "replication"});
-  if (FieldOf(info, "min_slaves_good_slaves") != std::to_string(kServers - 1)) return std::nullopt;
+  const int heard = Occurrences(info, ",lag=0\r") + Occurrences(info, ",lag=1\r");
+  const int online = Occurrences(info, ",state=online,");
+  if (heard != kServers - 1 || online != kServers - 1) return std::nullopt;
   for (int i = kFirstSentinel; i < kFirstClient; ++i) {
     if (MasterNamedBy(i) != master || !IsReady(i)) return std::nullopt;
   }

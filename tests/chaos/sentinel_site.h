@@ -9,7 +9,9 @@
 namespace holdfast::testing {
 
 struct SentinelSettings {
-  std::chrono::seconds max_lag;
+  // Whether the servers have min-replicas-to-write 1 and min-replicas-max-lag 2, instead of the
+  // defaults of Redis.
+  bool needs_replica;
   std::chrono::seconds down_after;
   std::chrono::seconds max_ttl;
 };
@@ -30,6 +32,7 @@ class SentinelSite {
 
   SentinelGroup group() const;
   const NetworkNamespace& host(int host) const { return network_.host(host); }
+  std::string UrlOf(int sentinel) const;
   std::string store() const { return store_->socket_path(); }
 
   // Returns the data server with this host:port, if there is one.

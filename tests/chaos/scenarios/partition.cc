@@ -202,7 +202,7 @@ class Round {
   Site& site_;
   std::mt19937_64& random_;
   Installation watching_{site_, 0, {}};
-  Installation unwatched_{site_, 1, {"fail-over"}};
+  Installation unwatched_{site_, 1, {"lost-replicas"}};
 };
 
 }  // namespace

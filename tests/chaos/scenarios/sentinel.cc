@@ -1,11 +1,19 @@
 // Eight processes contend for the locks of a Sentinel group, and make fenced writes, while its
 // master fails over: never two holders at once, and each token larger than the one before it.
 //
-//   chaos sentinel FAILOVERS [--seed S] [--advised]
+//   chaos sentinel FAILOVERS [--seed S] [--advised] [--min-replicas]
 //
-// The kinds of fail-over take turns: cut, frozen, crash, planned. The settings are short, or with
-// --advised those of docs/advanced/servers.md. The exit status is 0 if there was no violation, and
-// 77 if the machine does not permit network namespaces.
+// The kinds of fail-over take turns: cut, frozen, crash, planned, split. The servers have the
+// default settings of Redis, so a master that is cut off stays writable for the clients on its
+// side. During the first cut, a control without the lease and the replica watch must get two
+// holders.
+//
+// --advised       Uses the default max_ttl and a usual down-after time, instead of short ones.
+// --min-replicas  Sets min-replicas-to-write 1. There is then no control, because the old master
+//                 stops by itself, and no split, because the new master would have no replica.
+//
+// The exit status is 0 if only the control had violations, and 77 if the machine does not permit
+// network namespaces.
 #include "chaos/sentinel_worker.h"
 #include "chaos/suite.h"
 
@@ -17,16 +25,19 @@ constexpr int kProcesses = 8;
 constexpr int kClientHosts = SentinelSite::kHosts - SentinelSite::kFirstClient;
 constexpr int kHoldsPerFailOver = 20'000;  // Far more than the processes can take.
 
+// A partition lasts until the new master has granted this many locks, so that both sides overlap.
+constexpr int kEnoughGrants = 50;
+
 // A Sentinel that was kept from running for 2 s does nothing for the next 30 s.
 constexpr std::chrono::minutes kLongestStep{5};
 
-enum class Kind { kCut, kFrozen, kCrash, kPlanned };
-constexpr const char* kKinds[] = {"cut", "frozen", "crash", "planned"};
+enum class Kind { kCut, kFrozen, kCrash, kPlanned, kSplit };
+constexpr const char* kKinds[] = {"cut", "frozen", "crash", "planned", "split"};
 
 struct Arguments {
   int fail_overs = 0;
   std::uint64_t seed = 0;
-  SentinelSettings settings = {.max_lag = 1s, .down_after = 2s, .max_ttl = 2s};
+  SentinelSettings settings = {.needs_replica = false, .down_after = 2s, .max_ttl = 2s};
 };
 
 struct FailOver {
@@ -80,6 +91,76 @@ void PrintKinds(const std::vector<FailOver>& all, const Ledger& ledger) {
   }
 }
 
+int GrantsOfOthers(const GrantsByServer& grants, int master) {
+  int count = 0;
+  for (int server = 0; server < SentinelSite::kServers; ++server) {
+    if (server != master) count += grants[server].count;
+  }
+  return count;
+}
+
+// Two more workers, one on each side of a cut, with a database and a ledger of their own. They have
+// turned the replica watch off. No option turns the lease off, so the worker beside the old master
+// lists only the Sentinel on that side, which goes on renewing it.
+class Control {
+ public:
+  Control(const SentinelSite& site, Shift shift) : site_(site), shift_(std::move(shift)) {
+    const Inside inside(site.host(0));  // For its loopback device; clients use the socket.
+    store_.emplace(ServerSetup{.durability = Durability::kNone, .unix_socket = true});
+    shift_.store = store_->socket_path();
+    shift_.options.sentinel_groups.front().database = 1;
+    shift_.options.acknowledged_warnings = {"lost-replicas"};
+  }
+  ~Control() { Stop(); }
+
+  // `side` will be cut off. It has the master, `sentinel`, and some of the clients' hosts.
+  bool Start(const std::set<int>& side, int sentinel) {
+    const int near = *side.lower_bound(SentinelSite::kFirstClient);
+    int far = SentinelSite::kFirstClient;
+    while (side.contains(far)) ++far;
+    if (const Inside inside(site_.host(far)); !Install(shift_.options)) return false;
+    Shift cut_off = shift_;
+    cut_off.options.sentinel_groups.front().sentinels = {site_.UrlOf(sentinel)};
+    AddWorker(near, cut_off);
+    AddWorker(far, shift_);
+    return true;
+  }
+
+  const GrantsByServer& grants() const { return grants_; }
+
+  // Ends the workers, and returns whether they have held a lock at the same time.
+  bool Judge() {
+    Stop();
+    const auto is_overlap = [](const std::string& text) { return text.contains("two holders"); };
+    const auto overlaps = std::ranges::count_if(Violations(ledger_), is_overlap);
+    printf("control without the lease and the watch: %d holds, %td times two holders\n",
+           ledger_.size(), overlaps);
+    for (const std::string& failure : crew_.failures()) printf("FAILED: %s\n", failure.c_str());
+    if (overlaps == 0) puts("FAILED: the control was safe, so this run proves nothing");
+    return overlaps > 0 && crew_.failures().empty();
+  }
+
+ private:
+  void AddWorker(int host, const Shift& shift) {
+    crew_.AddWorker([this, host, shift, worker = crew_.size()] {
+      const Inside inside(site_.host(host));
+      return Fork([&] { return WorkOnGroup(worker, shift, site_, ledger_, grants_); });
+    });
+  }
+
+  void Stop() {
+    ledger_.Close();
+    crew_.Join();
+  }
+
+  const SentinelSite& site_;
+  Shift shift_;
+  std::optional<RedisServer> store_;
+  Ledger ledger_{kHoldsPerFailOver};
+  Crew crew_{ledger_};
+  GrantsByServer& grants_ = *new (MapShared(sizeof(GrantsByServer))) GrantsByServer;
+};
+
 class Run {
  public:
   Run(const Arguments& arguments, SentinelSite& site)
@@ -90,8 +171,9 @@ class Run {
 
   bool Do() {
     bool ran = AwaitHealth() && StartWorkers();
+    const auto kinds = needs_replica() ? static_cast<int>(Kind::kSplit) : std::ssize(kKinds);
     for (int i = 0; ran && i < arguments_.fail_overs; ++i) {
-      ran = Play(static_cast<Kind>(i % std::size(kKinds)));
+      ran = Play(static_cast<Kind>(i % kinds));
     }
     ledger_.Close();
     crew_.Join();
@@ -100,6 +182,8 @@ class Run {
   }
 
  private:
+  bool needs_replica() const { return arguments_.settings.needs_replica; }
+
   bool Await(const char* what, const std::function<bool()>& condition) {
     const auto poll = [&] {
       std::this_thread::sleep_for(50ms);
@@ -125,11 +209,14 @@ class Run {
   int Draw(int bound) { return static_cast<int>(random_() % static_cast<unsigned>(bound)); }
   int AnySentinel() { return SentinelSite::kFirstSentinel + Draw(3); }
 
+  Shift NewShift() const {
+    return {.options = {.max_ttl = arguments_.settings.max_ttl, .sentinel_groups = {site_.group()}},
+            .seed = arguments_.seed,
+            .store = site_.store()};
+  }
+
   bool StartWorkers() {
-    const Shift shift = {
-        .options = {.max_ttl = arguments_.settings.max_ttl, .sentinel_groups = {site_.group()}},
-        .seed = arguments_.seed,
-        .store = site_.store()};
+    const Shift shift = NewShift();
     for (int worker = 0; worker < kProcesses; ++worker) {
       const Inside inside(site_.host(HostOf(worker)));
       if (worker == 0 && !Install(shift.options)) return false;
@@ -146,17 +233,29 @@ class Run {
     if (!AwaitHealth()) return false;
     std::this_thread::sleep_for(1ms * Draw(1'000));  // Redis checks its replicas once per second.
     now_ = {.kind = kind};
-    const bool played = kind == Kind::kCut      ? Cut()
-                        : kind == Kind::kFrozen ? Freeze()
-                        : kind == Kind::kCrash  ? Crash()
-                                                : Plan();
-    if (!played) return false;
+    if (!Cause(kind)) return false;
     now_.old_grants = grants_[master_].count;
     fail_overs_.push_back(now_);
     printf("%2zu %-7s %5.1f s without locks, %3d holds granted by the old master%s\n",
            fail_overs_.size(), kKinds[static_cast<int>(kind)], TimeWithoutLocks(now_, ledger_),
            now_.old_grants, now_.remark.c_str());
     return true;
+  }
+
+  bool Cause(Kind kind) {
+    switch (kind) {
+      case Kind::kCut:
+        return fail_overs_.empty() && !needs_replica() ? CutWithControl() : Cut(DrawSide());
+      case Kind::kFrozen:
+        return Freeze();
+      case Kind::kCrash:
+        return Crash();
+      case Kind::kPlanned:
+        return Plan();
+      case Kind::kSplit:
+        return Split();
+    }
+    std::unreachable();
   }
 
   void ResetGrants() {
@@ -183,22 +282,61 @@ class Run {
                  [this] { return !site_.Writes(master_) || site_.HealthyMaster() == master_; });
   }
 
+  // Lets the clients on both sides of a partition work, for as long as that can show anything.
+  bool AwaitWorkOnBothSides() {
+    if (needs_replica()) return AwaitEndOfWrites();
+    const int enough = GrantsOfOthers(grants_, master_) + kEnoughGrants;
+    if (!Await("more locks", [&] { return GrantsOfOthers(grants_, master_) >= enough; })) {
+      return false;
+    }
+    if (site_.Writes(master_)) now_.remark += "; it stayed writable";
+    return true;
+  }
+
   // The master, one or two hosts of clients, and mostly a Sentinel, which goes on naming the
   // master.
-  std::set<int> DrawSide() {
-    std::set<int> side = {master_, HostOf(Draw(kProcesses)), HostOf(Draw(kProcesses))};
-    if (Draw(3) == 0) return side;
-    side.insert(AnySentinel());
+  std::set<int> DrawSide() { return Draw(3) == 0 ? MasterAndClients() : SideWith(AnySentinel()); }
+
+  std::set<int> MasterAndClients() {
+    return {master_, HostOf(Draw(kProcesses)), HostOf(Draw(kProcesses))};
+  }
+
+  std::set<int> SideWith(int sentinel) {
+    std::set<int> side = MasterAndClients();
+    side.insert(sentinel);
     now_.remark += "; a Sentinel was on its side";
     return side;
   }
 
-  bool Cut() {
-    site_.Cut(DrawSide());
+  // The cut also lasts until `may_end`.
+  bool Cut(const std::set<int>& side, const std::function<bool()>& may_end = [] { return true; }) {
+    site_.Cut(side);
     Begin();
-    const bool played = AwaitNewMaster() && AwaitEndOfWrites();
+    const bool played =
+        AwaitNewMaster() && AwaitWorkOnBothSides() && Await("the end of the cut", may_end);
     site_.Cut({});
     return played;
+  }
+
+  bool CutWithControl() {
+    const int sentinel = AnySentinel();
+    const std::set<int> side = SideWith(sentinel);
+    Control control(site_, NewShift());
+    const auto has_begun = [&] { return control.grants()[master_].count > 0; };
+    const auto has_moved = [&] {
+      return GrantsOfOthers(control.grants(), master_) >= kEnoughGrants;
+    };
+    if (!control.Start(side, sentinel) || !Await("the control's first lock", has_begun))
+      return false;
+    return Cut(side, has_moved) && control.Judge();
+  }
+
+  // The old master keeps one of its two replicas. That satisfies the replica watch, so only the
+  // lease stops its clients.
+  bool Split() {
+    std::set<int> side = SideWith(AnySentinel());
+    side.insert((master_ + 1) % SentinelSite::kServers);
+    return Cut(side);
   }
 
   // The master resumes with unread acknowledgements of its replicas, and so writes again. Half of
@@ -219,9 +357,11 @@ class Run {
     for (int worker = 0; worker < kProcesses; ++worker) crew_.Continue(worker);
     // The master may refuse writes until it has read the acknowledgements.
     Eventually([this] { return site_.Writes(master_); }, 1s);
-    played = played && AwaitEndOfWrites();
-    now_.remark += "; it refused writes " + std::to_string((BootTime() - resumed) / 1'000'000) +
-                   " ms after it resumed";
+    played = played && AwaitWorkOnBothSides();
+    if (needs_replica()) {
+      const std::int64_t ms = (BootTime() - resumed) / 1'000'000;
+      now_.remark += absl::StrCat("; it refused writes ", ms, " ms after it resumed");
+    }
     site_.Cut({});
     return played;
   }
@@ -277,7 +417,10 @@ std::optional<Arguments> ReadArguments(int argc, char** argv) {
   for (int i = 2; i < argc; ++i) {
     const std::string_view word = argv[i];
     if (word == "--advised") {
-      arguments.settings = {.max_lag = 2s, .down_after = 5s, .max_ttl = 30s};
+      arguments.settings.down_after = 5s;
+      arguments.settings.max_ttl = 30s;
+    } else if (word == "--min-replicas") {
+      arguments.settings.needs_replica = true;
     } else if (word == "--seed" && i + 1 < argc) {
       arguments.seed = strtoull(argv[++i], nullptr, 10);
     } else {
@@ -290,12 +433,10 @@ std::optional<Arguments> ReadArguments(int argc, char** argv) {
 
 int RunIfPermitted(const Arguments& arguments) {
   const SentinelSettings& settings = arguments.settings;
-  printf(
-      "%s; min-replicas-to-write 1, min-replicas-max-lag %d, down-after %d s, max_ttl %d s; "
-      "seed %" PRIu64 "\n",
-      ServerProgram().c_str(), static_cast<int>(settings.max_lag.count()),
-      static_cast<int>(settings.down_after.count()), static_cast<int>(settings.max_ttl.count()),
-      arguments.seed);
+  printf("%s; min-replicas-to-write %d, down-after %d s, max_ttl %d s; seed %" PRIu64 "\n",
+         ServerProgram().c_str(), settings.needs_replica ? 1 : 0,
+         static_cast<int>(settings.down_after.count()), static_cast<int>(settings.max_ttl.count()),
+         arguments.seed);
   std::string why = LeaveNetwork();
   if (why.empty()) {
     SentinelSite site(settings, arguments.seed, why);

@@ -176,7 +176,7 @@ constexpr Setting kSettingsTable[] = {
      Into<&ClientOptions::label, 0, core::kMaxLabelBytes>},
     {setting::kAcknowledgedWarnings, "NAME,NAME",
      "Warnings to suppress, and risks to accept. The variable is comma-separated, and adds to the "
-     "file's list. The name fail-over also turns off the protection against a replaced master",
+     "file's list. The name lost-replicas turns off the protection against a replaced master",
      Using<AddWarningNames>, Setting::kSingle, Setting::kAllFiles},
     {{"clientName"},
      "TEXT",

@@ -246,7 +246,7 @@ void ExpectReplicaWatch(const std::string& state, const Words& env) {
   EXPECT_THAT(parts[1], StartsWith(": " + state + "\n"));
   const Json seats = Json::parse(RunAlone({"doctor", "--json"}, env).out)["nodes"];
   ASSERT_FALSE(seats.empty());
-  for (const Json& seat : seats) EXPECT_EQ(seat.value("replica_watch", ""), state);
+  for (const Json& seat : seats) EXPECT_EQ(seat.at("replica_watch"), state == "on");
 }
 
 TEST_F(ClusterProgramTest, DoctorSaysThatSeveralShardsNeedNoReplicaWatch) {

@@ -56,7 +56,7 @@ TEST(DoctorOfHiddenReplicasTest, WarnsBecauseTheyCannotBeWatched) {
   const std::string state = "off, because INFO does not show the replicas to scripts";
   EXPECT_THAT(end.out, HasSubstr("\nreplica watch: " + state + "\n"));
   const Json report = Json::parse(RunAlone({"doctor", "--json", "--nodes", peer.url()}).out);
-  EXPECT_EQ(report["nodes"][0]["replica_watch"], state);
+  EXPECT_EQ(report["nodes"][0]["replica_watch"], false);
 }
 
 TEST(DoctorOfRedis8Test, SaysWhyThreadsAreNotDurable) {

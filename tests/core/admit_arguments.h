@@ -26,7 +26,7 @@ inline std::vector<std::string> AdmitArguments(
       {"io_threads", ""},       {"is_read_only", "0"},     {"seen_till", ""},
       {"other_server_at", ""},  {"ran_beside_other", "0"}, {"prefix", ""},
       {"may_evict", "0"},       {"failover_pause_ms", ""}, {"replica_uptime_s", ""},
-      {"other_server_id", ""},  {"may_be_outdated", ""},   {"has_sentinels", "0"}};
+      {"other_server_id", ""},  {"may_be_outdated", ""},   {"overlap_by_address_ms", ""}};
   for (const auto& [name, value] : given) values.at(name) = value;
   std::vector<std::string> arguments;
   for (const auto& [name, value] : values) {

@@ -34,7 +34,7 @@ class AdmitReplacedTest : public ::testing::Test {
                         {"client_now", clock},
                         {"overlap_ms", overlap},
                         {"is_overlap_exact", flag(client.exact)},
-                        {"has_sentinels", flag(client.has_sentinels)},
+                        {"overlap_by_address_ms", client.has_sentinels ? "12000" : ""},
                         {"io_threads", client.threads}});
     const std::vector<std::string_view> arguments(words.begin(), words.end());
     Reply reply;
@@ -79,6 +79,24 @@ TEST_F(AdmitReplacedTest, EmptyMasterOfASentinelGroupWaitsForTheOverlapToo) {
   EXPECT_EQ(Admit("b", {.overlap = 6'000, .has_sentinels = true}), 36'000);
   now_ms_ += 1'000;
   EXPECT_EQ(Admit("b", {.overlap = 6'000, .has_sentinels = true}), 35'000);
+}
+
+// The guard need not show that it had a replica, and a restart hides the promotion.
+TEST_F(AdmitReplacedTest, RestartedMasterOfASentinelGroupWaitsForTheOverlapToo) {
+  Admit("a", {.overlap = 6'000, .first_use = true, .has_sentinels = true});
+  EXPECT_EQ(Admit("b", {.overlap = 6'000, .has_sentinels = true}), 36'000);
+}
+
+TEST_F(AdmitReplacedTest, SentinelClientKeepsTheOverlapOfClientsThatUseAnAddress) {
+  Admit("a", {.overlap = 12'000, .first_use = true});
+  Admit("a", {.overlap = 6'000, .has_sentinels = true});
+  EXPECT_EQ(Admit("b:7", {.overlap = 6'000, .has_sentinels = true}), 42'000);
+}
+
+TEST_F(AdmitReplacedTest, SentinelClientLowersTheOverlapOfEarlierSettings) {
+  Admit("a", {.overlap = 18'000, .first_use = true, .has_sentinels = true});
+  Admit("a", {.overlap = 6'000, .has_sentinels = true});
+  EXPECT_EQ(Admit("b:7", {.overlap = 6'000, .has_sentinels = true}), 36'000);
 }
 
 TEST_F(AdmitReplacedTest, SentinelGroupThatIsDeclaredNewDoesNotWait) {

@@ -35,18 +35,19 @@ class LostRunsTest : public ::testing::Test {
     const auto flag = [](bool value) { return value ? "1" : "0"; };
     const std::string id = node_.redis().run_id(), ttl = std::to_string(client.max_ttl);
     const Reply state =
-        Eval(kAdmitScript, AdmitArguments({{"run_id", id},
-                                           {"fingerprint", ttl},
-                                           {"max_ttl_ms", ttl},
-                                           {"uptime_s", std::to_string(client.uptime_s)},
-                                           {"trusts_disk", flag(client.durable)},
-                                           {"is_declared_new", flag(client.first_use)},
-                                           {"reconfigures", flag(client.force)},
-                                           {"durability", flag(client.durable)},
-                                           {"client_now", std::to_string(now_ + client.ahead)},
-                                           {"overlap_ms", client.overlap},
-                                           {"has_sentinels", flag(client.has_sentinels)},
-                                           {"may_evict", flag(client.may_evict)}}));
+        Eval(kAdmitScript,
+             AdmitArguments({{"run_id", id},
+                             {"fingerprint", ttl},
+                             {"max_ttl_ms", ttl},
+                             {"uptime_s", std::to_string(client.uptime_s)},
+                             {"trusts_disk", flag(client.durable)},
+                             {"is_declared_new", flag(client.first_use)},
+                             {"reconfigures", flag(client.force)},
+                             {"durability", flag(client.durable)},
+                             {"client_now", std::to_string(now_ + client.ahead)},
+                             {"overlap_ms", client.overlap},
+                             {"overlap_by_address_ms", client.has_sentinels ? "12000" : ""},
+                             {"may_evict", flag(client.may_evict)}}));
     ASSERT_EQ(state.root().at(0).text(), "STATE");
     now_ += state.root().at(2).integer();
     Eval(kOpenScript, {id, ttl, std::string(state.root().at(7).text()), "0", "0"});
@@ -171,7 +172,7 @@ TEST_F(LostRunsTest, RestartedMasterOfASentinelGroupIsBoundByTheEndOfItsQuaranti
   Admit({.first_use = true, .overlap = "6000", .has_sentinels = true});
   RestartLater();
   Admit({.uptime_s = 5, .overlap = "6000", .has_sentinels = true});
-  EXPECT_EQ(Bound(), 105'000 + kMaxTtl + 1'001);
+  EXPECT_EQ(Bound(), 105'000 + 6'000 + kMaxTtl + 1'001);
 }
 
 TEST_F(LostRunsTest, SeatIsBoundByTheEndOfItsQuarantine) {

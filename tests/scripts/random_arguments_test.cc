@@ -211,7 +211,7 @@ class ScriptsTest : public ::testing::Test {
                            {"other_leases_ms", pick(kTtls)},
                            {"overlap_ms", pick(kTtls)},
                            {"is_overlap_exact", pick(kFlag)},
-                           {"has_sentinels", pick(kFlag)},
+                           {"overlap_by_address_ms", pick(kTtls)},
                            {"io_threads", pick(kFlag)},
                            {"is_read_only", pick(kFlag)}});
   }

@@ -225,13 +225,18 @@ TEST_F(SurvivalElsewhereTest, ThePolicyCountsIfTheMemoryLimitIsHidden) {
 
 TEST_F(SurvivalElsewhereTest, ARewriteMayBeTheFirstIfTheStatisticsDoNotRuleThatOut) {
   const std::string rewriting =
-      "connected_slaves:0\r\naof_enabled:1\r\naof_rewrite_in_progress:1\r\n";
+      "connected_slaves:0\r\naof_enabled:1\r\naof_rewrite_in_progress:1\r\naof_rewrites:1\r\n";
   EXPECT_EQ(FileIn(Fields(rewriting + "aof_base_size:0\r\n", kDenied)), "awaited");
   EXPECT_EQ(FileIn(Fields(rewriting + "aof_base_size:88\r\n", kDenied)), "present");
   EXPECT_EQ(FileIn(Fields(rewriting, kDenied)), "present");
-  // Redis 6 does not count subcommands.
-  EXPECT_EQ(FileIn(Fields(rewriting + "aof_base_size:0\r\n", "cmdstat_config:calls=1\r\n")),
-            "awaited");
+}
+
+TEST_F(SurvivalElsewhereTest, OnRedis6TheFirstFileIsTheOneThatIsEmpty) {
+  const std::string rewriting =
+      "connected_slaves:0\r\naof_enabled:1\r\naof_rewrite_in_progress:1\r\naof_base_size:0\r\n";
+  const std::string statistics = "cmdstat_config:calls=1\r\n";
+  EXPECT_EQ(FileIn(Fields(rewriting + "aof_current_size:0\r\n", statistics)), "awaited");
+  EXPECT_EQ(FileIn(Fields(rewriting + "aof_current_size:88\r\n", statistics)), "present");
 }
 
 TEST_F(SurvivalElsewhereTest, UnlistedReplicasAreDiscountedOnlyDuringASlotMigration) {

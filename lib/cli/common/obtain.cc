@@ -45,6 +45,7 @@ constexpr std::chrono::seconds kExplainAgain{5};
 // Even a free lock with --keep-for can take two more seconds, to reach all nodes (K7).
 constexpr std::chrono::seconds kPatienceForKeeping{2};
 constexpr std::chrono::milliseconds kRestartPollInterval{100};
+constexpr char kHowToSkipWait[] = "\n    To fail at once after a restart, use -w 0s.";
 constexpr char kMayWaitForItself[] =
     "\n    This command was started under the same lock, so it may be waiting for itself.";
 
@@ -378,7 +379,7 @@ Obtained TryAcrossRestart(CommandContext& context, const Names& names, const Wai
   if (!IsRefusedFor(NodeCause::kRestarted, obtained.lock.status())) return obtained;
   if (!options.is_silent()) {
     PrintStderr(absl::StrCat("waiting for ", Printable(NamesText(names.list())), ": ",
-                             WaitingText(*GetFailure(obtained.lock.status()), "")));
+                             WaitingText(*GetFailure(obtained.lock.status()), kHowToSkipWait)));
   }
   // A server that restarts again and again must not hold the command for ever.
   const auto deadline = std::chrono::steady_clock::now() + context.max_ttl() + kLongestOpening;

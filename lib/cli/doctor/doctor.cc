@@ -271,7 +271,7 @@ Json NodeAsJson(const Finding& finding, std::size_t i) {
   if (const std::optional<WatchedReplicas>& replicas = node.watched_replicas) {
     json["watched_replicas"] = {{"expected", replicas->expected}, {"heard", replicas->heard}};
   }
-  if (node.replica_watch) json["replica_watch"] = WatchModeText(*node.replica_watch);
+  if (node.replica_watch) json["replica_watch"] = node.replica_watch == WatchMode::kOn;
   if (!node.excluded_server.empty()) json["excluded_server"] = node.excluded_server;
   if (node.hides_replication) json["hides_replication"] = true;
   if (const auto& bytes = finding.memory[i].guard_bytes) json["guard_bytes"] = *bytes;
@@ -309,8 +309,8 @@ void WarnOfFailingSentinels(ClientOptions options, std::span<NodeStatus> nodes) 
   core::ApplyUrlQuerySettings(options).IgnoreError();
   const std::span<NodeStatus> groups = nodes.last(options.sentinel_groups.size());
   for (auto&& [node, group] : std::views::zip(groups, options.sentinel_groups)) {
-    const bool is_connected = node.memory.has_value();
-    if (is_connected) AddWarning(CheckSentinels(options, group), node);
+    if (node.ready || node.vote == Vote::kQuarantined)
+      AddWarning(CheckSentinels(options, group), node);
   }
 }
 

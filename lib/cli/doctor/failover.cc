@@ -123,7 +123,7 @@ std::string LimitsOfTrust(std::span<const NodeStatus> nodes, const ClientOptions
                       "that, set HOLDFAST_MIN_TTL=30s.\n");
 }
 
-const char* WatchModeText(WatchMode mode) {
+std::string ReplicaWatchStates(std::span<const NodeStatus> nodes) {
   constexpr const char* kTextOfEachMode[] = {
       "on",
       "off, because a cluster with several shards stops a cut-off master by itself",
@@ -132,10 +132,6 @@ const char* WatchModeText(WatchMode mode) {
       "off, because this client takes no locks",
       "off, because trustFailover is set",
       "off, because lost-replicas is among the acknowledged warnings"};
-  return kTextOfEachMode[std::to_underlying(mode)];
-}
-
-std::string ReplicaWatchStates(std::span<const NodeStatus> nodes) {
   std::map<WatchMode, std::set<std::string>> servers_by_mode;
   for (const NodeStatus& node : nodes) {
     if (node.replica_watch) servers_by_mode[*node.replica_watch].insert(Printable(node.server));
@@ -143,7 +139,8 @@ std::string ReplicaWatchStates(std::span<const NodeStatus> nodes) {
   std::string text;
   for (const auto& [mode, servers] : servers_by_mode) {
     const std::string of = servers_by_mode.size() > 1 ? " of " + absl::StrJoin(servers, ", ") : "";
-    absl::StrAppend(&text, "replica watch", of, ": ", WatchModeText(mode), "\n");
+    absl::StrAppend(&text, "replica watch", of, ": ", kTextOfEachMode[std::to_underlying(mode)],
+                    "\n");
   }
   return text;
 }

@@ -39,9 +39,7 @@ std::string FailoverNotes(const FailoverForecast& forecast);
 // Returns the lines that say where `trust_failover` does less, or "" if it is not set.
 std::string LimitsOfTrust(std::span<const NodeStatus> nodes, const ClientOptions& options);
 
-// Returns "on", or "off" with the reason.
-const char* WatchModeText(WatchMode mode);
-// Returns the lines that say this about the connected servers.
+// Returns the lines that say whether the connected servers' replicas are watched, and why not.
 std::string ReplicaWatchStates(std::span<const NodeStatus> nodes);
 
 // Returns the lines that say what stops locks on the servers whose replicas the client watches.

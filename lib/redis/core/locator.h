@@ -84,9 +84,7 @@ class LinkBase {
   // For the master of a Sentinel group: when the latest round began in which a majority of the
   // Sentinels named it. No client can have found its successor before then (F8).
   TimePoint named_master_at() const { return named_master_at_; }
-  void OnNamedMaster(TimePoint asked_at) {
-    named_master_at_ = std::max(named_master_at_, asked_at);
-  }
+  void OnNamedMaster(TimePoint start) { named_master_at_ = std::max(named_master_at_, start); }
 
  protected:
   ~LinkBase() = default;
@@ -142,12 +140,10 @@ class Locator {
 
   // The rest is for Sentinel groups.
 
-  // What messages say until the first Locate() has ended; empty: nothing special.
-  virtual std::string pending() const { return ""; }
+  // Why the latest round has found no master, or how far the first has come. Otherwise empty.
+  virtual std::string problem() const { return ""; }
   // What the Sentinels said when the master was last located.
   virtual std::optional<GroupView> group() const { return std::nullopt; }
-  // Why the latest round of questions to the Sentinels has failed, or empty if it has not.
-  virtual std::string last_failure() const { return ""; }
   // Checks at once whether another server has become the master.
   virtual void Recheck() {}
   // Closes the locator's own connections, until the next Locate().

@@ -95,7 +95,7 @@ struct ReplyLimits {
 };
 
 // For the replies to Holdfast's own commands. The largest are CLUSTER SLOTS with a range for each
-// slot, INFO with many databases or modules, and the replicas that a Sentinel has ever seen.
+// slot, and INFO with many databases or modules.
 inline constexpr ReplyLimits kOwnReplyLimits = {.bytes = std::size_t{16} << 20,
                                                 .elements = std::size_t{1} << 20};
 

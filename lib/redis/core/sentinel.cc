@@ -102,11 +102,16 @@ std::optional<absl::StatusOr<GroupView>> MasterVote::Result() const {
 
 // Where the Sentinels differ, the larger count is the safe one.
 GroupView MasterVote::Merged(const NodeAddress& master) const {
-  GroupView merged = {.master = master, .named_sentinels = static_cast<int>(sentinels_)};
-  for (const GroupView& view : views_) {
-    merged.sentinels = std::max(merged.sentinels, view.sentinels);
-  }
-  return merged;
+  return {.master = master,
+          .sentinels = std::ranges::max(views_, {}, &GroupView::sentinels).sentinels,
+          .named_sentinels = static_cast<int>(sentinels_)};
+}
+
+std::string MasterVote::Tally() const {
+  return absl::StrCat(views_.size(), " of ", sentinels_,
+                      sentinels_ == 1 ? " Sentinel" : " Sentinels",
+                      views_.size() == 1 ? " answers" : " answer", ", and ", majority(),
+                      " must name the same master");
 }
 
 absl::Status MasterVote::Failure() const {
@@ -130,19 +135,15 @@ absl::Status MasterVote::Failure() const {
                                     details),
         NodeCause::kSentinelLogin);
   }
-  const std::string text =
-      absl::StrCat(views_.size(), " of ", sentinels_, sentinels_ == 1 ? " Sentinel" : " Sentinels",
-                   views_.size() == 1 ? " answers" : " answer", ", and ", majority(),
-                   " must name the same master");
   const bool is_final = sentinels_ - unfit < majority();
   const auto code =
       is_final ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable;
   const NodeCause cause = detail::CauseOf(errors_);
   // The certificates of a minority must not end a wait, because the others may soon agree.
   if (detail::IsAboutCertificate(cause) && sentinels_ - errors_.size() >= majority()) {
-    return {code, text + details};
+    return {code, Tally() + details};
   }
-  return detail::WithCause({code, text + details}, cause);
+  return detail::WithCause({code, Tally() + details}, cause);
 }
 
 MasterLocator::MasterLocator(Endpoint data, NodeAddressMap node_address, std::size_t sentinels,
@@ -151,11 +152,6 @@ MasterLocator::MasterLocator(Endpoint data, NodeAddressMap node_address, std::si
       node_address_(std::move(node_address)),
       ids_(sentinels),
       alarm_(std::move(alarm)) {}
-
-std::string MasterLocator::pending() const {
-  return "still connecting: too few Sentinels have answered; check their addresses, and whether "
-         "they use TLS (rediss://)";
-}
 
 void MasterLocator::Locate(TimePoint deadline, Located done) {
   active_ = true;
@@ -166,6 +162,7 @@ void MasterLocator::Locate(TimePoint deadline, Located done) {
 void MasterLocator::AskAllSentinels(bool counts, TimePoint deadline, Located done) {
   const auto request = std::make_shared<MasterRequest>(
       MasterRequest{MasterVote(name(), ids_.size()), alarm_->Now(), std::move(done)});
+  if (!view_) problem_ = request->vote.Tally();
   const auto answered = [weak = weak_from_this(), request, counts](std::size_t index,
                                                                    absl::StatusOr<GroupView> view) {
     const auto self = weak.lock();
@@ -176,6 +173,7 @@ void MasterLocator::AskAllSentinels(bool counts, TimePoint deadline, Located don
     }
     if (!request->done) return;
     request->vote.Add(std::move(view));
+    if (!self->view_) self->problem_ = request->vote.Tally();
     const auto result = request->vote.Result();
     if (!result) return;
     if (counts && result->ok()) self->view_ = **result;
@@ -188,7 +186,7 @@ void MasterLocator::AskAllSentinels(bool counts, TimePoint deadline, Located don
 
 absl::StatusOr<Endpoint> MasterLocator::ApplyVote(const absl::StatusOr<GroupView>& result,
                                                   TimePoint asked_at) {
-  last_failure_ = std::string(result.status().message());
+  problem_ = std::string(result.status().message());
   if (!result.ok()) {
     // The options were right before, so the Sentinels are probably being set up again.
     return view_ ? WithCode(result.status(), absl::StatusCode::kUnavailable) : result.status();

@@ -1,5 +1,4 @@
-// What Sentinels say about a group, and which master they agree on (docs/internals/failover.md,
-// F6 and F8).
+// Finds the master on which the Sentinels of a group agree (docs/internals/failover.md, F6 and F8).
 #ifndef HOLDFAST_REDIS_CORE_SENTINEL_H_
 #define HOLDFAST_REDIS_CORE_SENTINEL_H_
 
@@ -41,6 +40,8 @@ class MasterVote {
   // Returns nullopt until a majority agrees, or all have answered.
   // Errors: kFailedPrecondition or kPermissionDenied if waiting cannot help; else kUnavailable.
   std::optional<absl::StatusOr<GroupView>> Result() const;
+  // Says how many Sentinels have answered, and how many must agree.
+  std::string Tally() const;
 
  private:
   std::size_t majority() const { return sentinels_ / 2 + 1; }
@@ -63,9 +64,8 @@ class MasterLocator : public Locator, public std::enable_shared_from_this<Master
 
   void Locate(TimePoint deadline, Located done) override;
   std::string name() const override { return data_.host; }
-  std::string pending() const override;
+  std::string problem() const override { return problem_; }
   std::optional<GroupView> group() const override { return view_; }
-  std::string last_failure() const override { return last_failure_; }
   void Track(const std::shared_ptr<LinkBase>& link) override;
   void Recheck() override;
   void Stop() override;
@@ -88,7 +88,7 @@ class MasterLocator : public Locator, public std::enable_shared_from_this<Master
   std::vector<std::string> ids_;  // Of each Sentinel; empty while unknown.
   const std::unique_ptr<Alarm> alarm_;
   std::optional<GroupView> view_;  // The last one that a majority agreed on.
-  std::string last_failure_;
+  std::string problem_;
   std::vector<std::weak_ptr<LinkBase>> links_;
   bool active_ = false;  // From Locate() until Stop().
   bool rechecking_ = false;

@@ -81,6 +81,8 @@ local other_leases_ms = tonumber(argument('other_leases_ms'))
 -- slot that votes like a server, because max_ttl_ms then includes that time.
 local overlap_ms = tonumber(argument('overlap_ms')) or 0
 local is_overlap_exact = argument('is_overlap_exact') == '1'  -- overlap_ms was just read from the server.
+-- Only for the master of a Sentinel group: the overlap_ms of clients that reach it without the Sentinels.
+local overlap_by_address_ms = tonumber(argument('overlap_by_address_ms'))
 local io_threads = argument('io_threads')  -- Only for Redis 8 or later: '1' with I/O threads, and '0' without.
 -- The client takes no locks. So write nothing to a node that is not set up, unless it is declared new, and begin no
 -- quarantine that other settings could shorten.
@@ -286,7 +288,7 @@ end
 local may_have_copy = not (info_has('connected_slaves:0') and info_has('repl_backlog_active:0'))
 local was_promoted = string.find(run_id, ':', 1, true) ~= nil
 -- The server is set up for failovers: it has min-replicas-to-write, or the client has found it through Sentinels.
-local may_fail_over = info_has('min_slaves_good_slaves:') or argument('has_sentinels') == '1'
+local may_fail_over = info_has('min_slaves_good_slaves:') or overlap_by_address_ms ~= nil
 
 -- A master that a failover has replaced may go on accepting writes for a time, the overlap. The node's metadata has the
 -- old master's overlap, and the client sends the one that this server is configured for. The longer one counts (F4).
@@ -369,7 +371,7 @@ if admitted_id == NO_SERVER_ID then
 elseif not is_same_server then
   -- A flush deletes the node's metadata. So if a flushed server has metadata from an earlier server, it came from a
   -- backup.
-  data_may_be_copy = was_copied or is_forced or was_flushed()
+  data_may_be_copy = was_copied or may_fail_over or is_forced or was_flushed()
 end
 
 -- Step 6: decide whether the node is open or in quarantine.
@@ -622,10 +624,10 @@ end
 
 -- Store the overlap: how long this server may go on accepting writes after a failover. In quarantine the stored value
 -- is never lowered, because it may describe a previous master that still writes. Nor is it lowered unless overlap_ms
--- was just read from the server's configuration (F4).
+-- was just read from the server's configuration, or while clients without Sentinels may need it (F4).
 if overlap_ms > 0 then
   local overlap_to_store = overlap_ms
-  local may_lower_overlap = is_overlap_exact and is_open
+  local may_lower_overlap = is_overlap_exact and is_open and old_overlap_ms ~= overlap_by_address_ms
   if not may_lower_overlap then
     overlap_to_store = math.max(overlap_ms, old_overlap_ms or 0)
   end

@@ -42,13 +42,14 @@ local function is_writing_first_file()
   if field('aof_base_size') ~= '0' or not (is_scheduled or field('aof_rewrite_in_progress') == '1') then
     return false
   end
+  local is_empty = field('aof_current_size') == '0'  -- A file that is in use has at least the guard.
+  if is_empty or not field('aof_rewrites') then
+    return is_empty  -- Redis 6 appends nothing until the first file exists.
+  end
   local statistics = command_statistics()
   local calls, failed_calls = string.match(statistics, 'cmdstat_bgrewriteaof:calls=(%d+),.-failed_calls=(%d+)')
-  local rewrites = tonumber(field('aof_rewrites') or 1) + flag(is_scheduled)
-  local were_all_ordered = calls and calls - failed_calls >= rewrites
-  local may_have_new_settings = statistics == '' or string.find(statistics, 'cmdstat_config:', 1, true) or
-                                string.find(statistics, 'cmdstat_config|%a*set')
-  return may_have_new_settings and not were_all_ordered
+  local were_all_ordered = calls and calls - failed_calls >= field('aof_rewrites') + flag(is_scheduled)
+  return (statistics == '' or string.find(statistics, 'cmdstat_config|%a*set')) and not were_all_ordered
 end
 
 -- Redis 8 counts the connections of a slot migration as replicas, and does not list them.

@@ -72,7 +72,7 @@ void Service::ConnectModel(Server& server) {
   redis.SetReplicationInfo([this, &server] {
     return ReplicationInfo(server) + InfoLine("aof_enabled", server.has_append_only_file ? 1 : 0) +
            InfoLine("aof_rewrite_in_progress", server.is_writing_first_file ? 1 : 0) +
-           InfoLine("aof_base_size", 0) +
+           InfoLine("aof_rewrites", 1) + InfoLine("aof_base_size", 0) +
            InfoLine("maxmemory", server.has_maxmemory ? 1 << 30 : 0) +
            InfoLine("maxmemory_policy", server.policy);
   });

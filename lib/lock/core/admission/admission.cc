@@ -44,7 +44,8 @@ void RecordSlotServerChange(GuardHistory& history, const HandshakeResult& handsh
 void RecordService(GuardState& node, bool was_only_refused) {
   GuardHistory& history = node.history;
   if (was_only_refused) {
-    history.open_node_quarantine_end.clear();
+    const bool has_served_before = history.last_served_identity == history.server_identity;
+    if (!has_served_before) history.open_node_quarantine_end.clear();
   } else if (node.is_connected() && !node.info().replica) {
     history.last_served_at = std::max(history.last_served_at, node.connection.connected_at);
     history.last_served_identity = history.server_identity;
@@ -125,11 +126,12 @@ std::uint32_t Admission::AssignIncarnation(int index, const std::string& run_id)
 void Admission::RecordServerChangeAtAddress(int index, const HandshakeResult& handshake) {
   GuardHistory& history = nodes_[index].history;
   if (history.run_id == handshake.info.run_id) return;
-  const bool has_served_last = history.last_served_identity.starts_with(handshake.info.run_id);
-  if (!has_served_last && history.last_served_at > history.previous_server_served_at) {
+  if (history.last_served_at > history.previous_server_served_at) {
     history.previous_server_served_at = history.last_served_at;
     history.previous_server_identity = history.last_served_identity;
   }
+  const bool is_same_server = history.previous_server_identity.starts_with(handshake.info.run_id);
+  if (is_same_server) history.previous_server_served_at = kLongAgo;
   // If another configured node leads to the old or the new server, the locks on that server are not
   // lost, and so the change is not reported as a move.
   const auto leads_to_either_server = [&](const GuardHistory& other) {

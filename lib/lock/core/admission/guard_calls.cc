@@ -193,8 +193,10 @@ void GuardCalls::WriteAdmitArguments(int index, bool reconfigures, std::int64_t 
   arguments.Add("other_leases_ms", reconfigures ? reconfiguration_.replaced_max_ttl().count() : 0);
   // A seat has no overlap, because the length of its quarantine already allows for that (F11).
   arguments.Add("overlap_ms", is_seat ? 0 : handshake.overlap.count());
-  arguments.Add("is_overlap_exact", !is_seat && is_first_check && handshake.min_replicas);
-  arguments.Add("has_sentinels", handshake.group.has_value());
+  const bool knows_overlap = handshake.min_replicas || (handshake.group && !info.needs_replicas);
+  arguments.Add("is_overlap_exact", !is_seat && is_first_check && knows_overlap);
+  arguments.AddIf(handshake.group.has_value(), "overlap_by_address_ms",
+                  handshake.overlap_by_address.count());
   arguments.AddIf(info.is_redis_8_or_later(), "io_threads", info.io_threads);
   arguments.Add("is_read_only", options_.is_read_only);
   arguments.Add("seen_till", history.open_node_quarantine_end);

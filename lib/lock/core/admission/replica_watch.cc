@@ -242,7 +242,7 @@ NodeProblem ReplicaWatch::Problem() const {
          "Otherwise, bring the replicas back: locks resume as soon as it hears at least half",
          "To go on without the replicas, make sure that none was promoted, and then run "
          "`holdfast reconfigure` with the same settings as the clients",
-         "To accept two holders after such a failover and never stop for replicas, set " +
+         "To turn this protection off, and risk two holders after a failover, set " +
              AcknowledgementOf(WarningKind::kLostReplicas, style_)});
   }
   return problem;

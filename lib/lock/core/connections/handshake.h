@@ -53,16 +53,10 @@ inline constexpr const Script* kHandshakeScripts[] = {
     &kAcquireAllScript, &kFinaliseScript, &kReleaseScript, &kExtendScript,
     &kInspectScript,    &kWaitScript,     &kReceiptScript};
 
-// Returns the min-replicas-to-write that requires a majority of a master and its replicas (F1).
-inline int NeededMinReplicas(int replicas) { return (replicas + 1) / 2; }
-
 // The facts about a server that the handshake finds out.
 struct HandshakeResult {
   // A cluster also lists a replica that is not connected.
   int replica_count() const { return std::max(info.replicas, replicas_of_only_master.value_or(0)); }
-  // Returns the min-replicas-to-write that is in effect. Without CONFIG GET, INFO shows only
-  // whether it is at least 1.
-  int enforced_min_replicas() const { return info.needs_replicas ? min_replicas.value_or(1) : 0; }
 
   // The node's Unix time minus this machine's clock, in milliseconds. The value is never too small,
   // and at most one round trip too large, so that deadlines are late rather than early.
@@ -78,7 +72,7 @@ struct HandshakeResult {
   // The value of min-replicas-to-write, or nullopt if the server does not show its configuration.
   std::optional<int> min_replicas = {};
   // How long the server still accepts writes after losing its replicas, and so may overlap with a
-  // new master (docs/internals/failover.md, F2).
+  // new master (docs/internals/failover.md, F2). For a Sentinel group, this is the time of F8.
   milliseconds overlap{0};
   // What the Sentinels report about the server's group, if it has one. NodeConnection fills it in.
   std::optional<GroupView> group = {};
@@ -95,6 +89,7 @@ struct HandshakeResult {
   // (F14). The defaults are those of Redis. A buffer of 0 has no limit.
   std::chrono::seconds replica_timeout{60};
   std::int64_t replica_buffer_bytes = 64 << 20;
+  milliseconds overlap_by_address{0};  // In a group: the `overlap` of clients without Sentinels.
 };
 
 // Says that the node filter excludes the master of a seat. The client still connects to that server

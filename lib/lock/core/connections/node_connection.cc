@@ -82,9 +82,20 @@ void NodeConnection::CheckInvariants() const {
 void NodeConnection::Start() {
   // Callbacks refer to the connection through shared and weak pointers.
   Assert(!weak_from_this().expired(), "a connection is owned by a std::shared_ptr");
-  std::string pending = io_.locator->pending();
-  if (!pending.empty()) listener_.OnConnecting(node_, {Vote::kDown, std::move(pending)});
   Locate();
+  ReportLocating();
+}
+
+// A caller may give up long before a Sentinel that hangs has timed out.
+void NodeConnection::ReportLocating() {
+  const std::string progress = io_.locator->problem();
+  if (state_ != State::kLocating || progress.empty()) return;
+  OnStillConnecting(
+      {Vote::kDown, "still connecting: " + progress +
+                        "; check their addresses, and whether they use TLS (rediss://)"});
+  io_.alarm->Set(milliseconds(100), [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->ReportLocating();
+  });
 }
 
 void NodeConnection::Locate() {
@@ -227,7 +238,7 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
                            opened_at_);
   } else if (group_) {
     silence_watch_.emplace(handshake.overlap, opened_at_);
-    handshake.overlap = OverlapInGroup(handshake);
+    handshake.overlap_by_address = std::exchange(handshake.overlap, OverlapInGroup(handshake));
   } else {
     consecutive_failures_ = quick_server_changes_;
   }
@@ -399,7 +410,7 @@ bool NodeConnection::EndIfStale() {
     return true;
   }
   if (now < LeaseEnd()) return false;
-  const std::string failure = io_.locator->last_failure();
+  const std::string failure = io_.locator->problem();
   Reconnect({Vote::kDown,
              absl::StrCat("the Sentinels have not named it as the master for ",
                           FormatDuration(kGroupLease), failure.empty() ? "" : ": ", failure)});

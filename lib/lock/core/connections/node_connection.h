@@ -172,6 +172,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
 
   // Asks the locator for the address of the node's server, and then connects to it.
   void Locate();
+  void ReportLocating();
   void OnLocated(absl::StatusOr<Endpoint> found);
   void Connect(Endpoint endpoint);
   void OnHandshakeReply(Tag tag, ReplyView reply);

@@ -119,7 +119,7 @@ std::optional<NodeProblem> SurvivalCheck::LagOf(const answer::Safeguards& safegu
     return AdvisedProblem(
         Vote::kError,
         "it is still writing its first append-only file, so a crash could end a kept lock",
-        {"Try again when INFO shows that no rewrite of that file is in progress or scheduled"});
+        {"Try again when INFO shows aof_rewrite_in_progress:0 and aof_rewrite_scheduled:0"});
   }
   NodeProblem problem = AdvisedProblem(
       Vote::kError,

@@ -27,8 +27,10 @@ Explanation EvictionWarning(const ServerInfo& info) {
 // too low for this many replicas (F1).
 Explanation FailOverWarning(const HandshakeResult& handshake) {
   const int replicas = handshake.replica_count();
-  const int needed = NeededMinReplicas(replicas);
-  if (handshake.enforced_min_replicas() >= needed) return {};
+  const int needed = (replicas + 1) / 2;  // With the master, these are a majority.
+  // Without CONFIG GET, INFO shows only whether the setting is at least 1.
+  const int enforced = handshake.info.needs_replicas ? handshake.min_replicas.value_or(1) : 0;
+  if (enforced >= needed) return {};
   const std::string has_replicas =
       "it has " + std::to_string(replicas) + (replicas == 1 ? " replica" : " replicas");
   const std::string setting = "min-replicas-to-write " + std::to_string(needed);

@@ -67,10 +67,24 @@ TEST(ReplicasAdmissionTest, TheScriptLearnsWhetherTheServerHasSentinels) {
   AdmissionHarness h(1, 1);
   HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
   h.Connect(0, greeting);
-  EXPECT_EQ(h.AdmitArgumentsOf(0).at("has_sentinels"), "0");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("overlap_by_address_ms"), "");
   greeting.group.emplace();
+  greeting.overlap_by_address = 12s;
   h.Connect(0, greeting);
-  EXPECT_EQ(h.AdmitArgumentsOf(0).at("has_sentinels"), "1");
+  EXPECT_EQ(h.AdmitArgumentsOf(0).at("overlap_by_address_ms"), "12000");
+}
+
+// INFO alone shows that the server has no min-replicas-to-write.
+TEST(ReplicasAdmissionTest, TheOverlapOfADefaultGroupIsExactWithoutConfigGet) {
+  for (const bool needs_replicas : {false, true}) {
+    AdmissionHarness h(1, 1);
+    HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
+    greeting.group.emplace();
+    greeting.min_replicas.reset();
+    greeting.info.needs_replicas = needs_replicas;
+    h.Connect(0, greeting);
+    EXPECT_EQ(h.AdmitArgumentsOf(0).at("is_overlap_exact"), needs_replicas ? "0" : "1");
+  }
 }
 
 }  // namespace

@@ -415,7 +415,7 @@ TEST_F(NodeConnectionTest, RepliesAfterASilenceThatTheOverlapDoesNotCoverAreDrop
 
 TEST_F(NodeConnectionTest, AMasterMustBeConfirmedAfterItsHandshake) {
   StartGroup();
-  EXPECT_THAT(problem_.reason, HasSubstr("too few Sentinels"));
+  EXPECT_THAT(problem_.reason, HasSubstr("still connecting: 0 of 3 Sentinels answer"));
   const std::pair<absl::StatusOr<GroupView>, std::string> cases[] = {
       {GroupView{.master = {"b", 1}}, "the Sentinels name b:1"},
       {absl::UnavailableError("silent"), "0 of 3 Sentinels answer"}};

@@ -71,8 +71,7 @@ CLI::Option* AddNames(CLI::App& app, std::vector<std::string>& names) {
 }
 
 void AddWaitOptions(CLI::App& app, WaitOptions& options) {
-  CLI::Option* const once =
-      app.add_flag("-n,--nonblock", options.once, "Do not wait for another holder");
+  CLI::Option* const once = app.add_flag("-n,--nonblock", options.once, "Do not wait for a holder");
   AddDuration(app, "-w,--wait", options.wait, "Wait at most this long (default: no limit)")
       ->excludes(once);
   app.add_option("-E,--conflict-exit-code", options.not_obtained_code,

@@ -33,8 +33,7 @@ Obtained TakeOverInteractive(CommandContext& context, const Names& names, const 
                              const AcquireOptions& options, Verbosity verbosity);
 
 // Calls `try_once`. Without -w, repeats that until the quarantine after a restart with data is
-// over, and says why. The first client begins that quarantine, so a lone `run -n` would always fail
-// (F10).
+// over. The first client begins that quarantine, so a lone `run -n` would always fail (F10).
 Obtained TryAcrossRestart(CommandContext& context, const Names& names, const WaitOptions& options,
                           const std::function<Obtained()>& try_once);
 

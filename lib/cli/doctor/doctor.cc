@@ -309,8 +309,8 @@ void WarnOfFailingSentinels(ClientOptions options, std::span<NodeStatus> nodes) 
   core::ApplyUrlQuerySettings(options).IgnoreError();
   const std::span<NodeStatus> groups = nodes.last(options.sentinel_groups.size());
   for (auto&& [node, group] : std::views::zip(groups, options.sentinel_groups)) {
-    if (node.ready || node.vote == Vote::kQuarantined)
-      AddWarning(CheckSentinels(options, group), node);
+    const bool is_connected = node.memory.has_value();
+    if (is_connected) AddWarning(CheckSentinels(options, group), node);
   }
 }
 

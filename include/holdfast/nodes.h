@@ -59,7 +59,7 @@ struct WatchedReplicas {
 // Whether a client watches a master's replicas (see WatchedReplicas). All values but kOn give the
 // reason why it does not.
 enum class WatchMode : std::uint8_t {
-  kOn,
+  kOn,                // The client watches the replicas, or will once the server has any.
   kSeveralShards,     // The server's cluster has other masters, which stop it if it is cut off.
   kHiddenReplicas,    // INFO does not show the server's replicas to Lua scripts.
   kShortNodeTimeout,  // The cluster's `cluster-node-timeout` is below 3 s.

@@ -135,7 +135,11 @@ TEST(ScriptCache, MakesLaterStartsCheap) {
   int name = 0;
   for (const std::string flags : {"-n", "-w 30s", "--shared", "--max-holders 2", "--once-per 1h"}) {
     EXPECT_TRUE(Eventually([&] {
-      return BytesOf(node, "run " + flags + " " + std::to_string(++name) + " -- true") < 4000;
+      const long bytes = BytesOf(node, "run " + flags + " " + std::to_string(++name) + " -- true");
+      // The one EVAL is the handshake's test for hash slots.
+      const std::string statistics = node.Command({"INFO", "commandstats"});
+      return bytes < 4500 && statistics.contains("cmdstat_eval:calls=1,") &&
+             !statistics.contains("cmdstat_script");
     })) << flags;
   }
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Redis } from 'ioredis';
 import Redlock from 'redlock';
-import { LONG, PATIENCE, child, client, startServers } from './support.mjs';
+import { LONG, PATIENCE, child, client, startServers, until } from './support.mjs';
 
 const { config, nodes } = await startServers();
 
@@ -64,9 +64,14 @@ test("npm's redlock lets a second holder in", async (t) => {
   );
   const servers = nodes.map((url) => new Redis(url));
   t.after(() => servers.forEach((server) => server.disconnect()));
-  const redlock = new Redlock(servers, { retryCount: -1, retryDelay: 50, retryJitter: 10 });
+  // A retry of redlock that gets only some of the servers keeps them, and so blocks itself.
+  const enter = async (now) => {
+    const countKeys = () => Promise.all(servers.map((server) => server.exists('redlock')));
+    await until(async () => !(await countKeys()).includes(1));
+    return new Redlock(servers).using(['redlock'], 10_000, now);
+  };
   await holder.next();
-  assert.ok(await entersEarly(holder, (now) => redlock.using(['redlock'], 10_000, now)));
+  assert.ok(await entersEarly(holder, enter));
 });
 
 // Holds a lock while other calls go on, and blocks the event loop for five ttls at random moments.

@@ -326,8 +326,9 @@ class Run {
     const auto has_moved = [&] {
       return GrantsOfOthers(control.grants(), master_) >= kEnoughGrants;
     };
-    if (!control.Start(side, sentinel) || !Await("the control's first lock", has_begun))
+    if (!control.Start(side, sentinel) || !Await("the control's first lock", has_begun)) {
       return false;
+    }
     return Cut(side, has_moved) && control.Judge();
   }
 

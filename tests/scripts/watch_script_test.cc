@@ -71,6 +71,16 @@ class WatchScriptTest : public ::testing::Test {
   int writes_ = 0;
 };
 
+// Otherwise a promoted replica that restarts would look like the old master after a restart.
+TEST_F(WatchScriptTest, ANewReplicaMarksTheDataAsCopied) {
+  Command({"HSET", kGuardKey, "copied", "0"});
+  const std::string unmarked = Command({"HGET", kGuardKey, "copied"});
+  Check(0, {});
+  EXPECT_EQ(Command({"HGET", kGuardKey, "copied"}), unmarked);
+  Check(30, {0});
+  EXPECT_THAT(Command({"HGET", kGuardKey, "copied"}), ::testing::HasSubstr("1"));
+}
+
 TEST_F(WatchScriptTest, ALoneServerGetsNoWriteNotEvenDuringABackupOrAFirstSync) {
   other_lines_ =
       "slave0:ip=::1,port=0,state=online,offset=0,lag=0\r\n"

@@ -150,8 +150,9 @@ end
 local is_acked_outdated = counts and not is_lone and tonumber(old_acked_at or 0) ~= acked_at
 if text ~= stored or is_acked_outdated then
   local acked = is_lone and '' or string.format('%.0f %.0f', acked_at, lowest_offset)
+  -- `copied` is for admit.lua, which may have run before the replicas came (F2).
   -- A server that refuses this write grants no locks either, and says why.
-  write_even_when_full(redis.pcall, 'HSET', guard_key, 'replicas', text, 'acked', acked)
+  write_even_when_full(redis.pcall, 'HSET', guard_key, 'replicas', text, 'acked', acked, 'copied', '1')
 end
 
 local turn = has_turn and 1 or 0

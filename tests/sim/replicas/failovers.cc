@@ -37,6 +37,8 @@ void Failovers::PartitionFromYoungReplicas() {
   stage_.Wait(1s + site_.UpTo(30s));
   stage_.AddReplicas();
   stage_.Wait(30s);
+  restarts_new_master_ = site_.random.Chance(50);
+  if (restarts_new_master_) stage_.Wait(3s);  // The guard must reach the replicas.
   PlayPartition();
 }
 
@@ -364,6 +366,10 @@ void Failovers::CutOff(int replicas) {
 void Failovers::PromoteBehindCut() {
   if (site_.random.Chance(30)) stage_.Wait(site_.UpTo(20s));
   service().Promote(*new_master_);
+  if (restarts_new_master_) {
+    service().Kill(*new_master_);
+    service().Restart(*new_master_);
+  }
   for (Server& server : service().servers) {
     if (server.host.side == kMain && &server != new_master_) service().Follow(server, *new_master_);
   }

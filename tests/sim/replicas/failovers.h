@@ -17,7 +17,8 @@ class Failovers {
   // Nobody may be connected while the old master drops its silent replicas from its list.
   void PartitionWithCronAlone();
   void PartitionWithFrozenClients();
-  // The clients have known the master without replicas.
+  // The clients have known the master without replicas. The new master may restart, which hides its
+  // promotion.
   void PartitionFromYoungReplicas();
   void PartitionOfCluster();
   // The old master keeps enough replicas for its min-replicas-to-write, which breaks F1. Once it
@@ -85,6 +86,7 @@ class Failovers {
   Site& site_;
   Settings& settings_;
   Server* new_master_ = nullptr;
+  bool restarts_new_master_ = false;
 };
 
 }  // namespace holdfast::core::replica_sim

@@ -84,7 +84,12 @@ TEST_F(WorkerPoolTest, EachOf300RunsHasOneTrueOutcomeDespiteACrash) {
     std::shuffle(arrivals.begin(), arrivals.end(), random);
     pools.push_back(StartPool(arrivals));
   }
-  ASSERT_TRUE(pools[0]->WaitForOutput("attempt 2"));
+  // The first pool to retry a run crashes. A slow pool may lose every run to the others.
+  const auto has_retried = [](const std::unique_ptr<Process>& pool) {
+    return pool->WaitForOutput("attempt 2", std::chrono::milliseconds(1));
+  };
+  ASSERT_TRUE(Eventually([&] { return std::ranges::any_of(pools, has_retried); }));
+  std::iter_swap(pools.begin(), std::ranges::find_if(pools, has_retried));
   pools[0]->Signal(SIGKILL);
   AddReports(pools[0]->Wait().out);
   // Both pools are read at once, because a full pipe would stop a worker that holds a lock.

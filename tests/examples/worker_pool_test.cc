@@ -124,7 +124,8 @@ TEST_F(WorkerPoolTest, EachOf300RunsHasOneTrueOutcomeDespiteACrash) {
       EXPECT_THAT(reports.outcomes, Each(AnyOf("ok", "elsewhere")));
     } else {
       EXPECT_EQ(kind, Kind::kUnknown);
-      EXPECT_THAT(reports.outcomes, Each("elsewhere"));
+      // A pool that comes after the crashed pool's lock has expired learns that it has died.
+      EXPECT_THAT(reports.outcomes, Each(AnyOf("elsewhere", "unknown")));
     }
   }
   EXPECT_GT(counts[Kind::kSucceeded], 100);

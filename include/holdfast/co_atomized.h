@@ -100,7 +100,14 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
   const bool throws = co_await Asio::ThrowIfCancelled();
   co_await Asio::ThrowIfCancelled(false);
   if (state->options.firing) {
-    lock->SetOutcome(error == nullptr ? OutcomeOf(*result) : std::string("exception"));
+    const auto at_end = co_await Asio::CancellationState();
+    const bool was_cut_short =
+        at_end.cancelled() != Asio::kNotCancelled && (error != nullptr || !result->ok());
+    if (was_cut_short && state->options.firing->recoveries > 0) {
+      lock->SetOutcome("stopped");
+    } else {
+      lock->SetOutcome(error == nullptr ? OutcomeOf(*result) : std::string("exception"));
+    }
   }
   absl::Status released;
   const bool is_left_to_destructor = state->release_in_background && lock->valid_for().count() > 0;

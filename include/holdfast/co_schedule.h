@@ -24,6 +24,7 @@ namespace holdfast {
 //   absl::StatusOr. If another host has already started the job, IsAlreadyRun(status) is true.
 // Cancellation: if the call is cancelled before the function has started, it ends with kCancelled,
 //   and another host may run the job. A running function must handle the cancellation itself.
+//   If it then fails or throws, a run with `RunOnceOptions::recoveries` counts as interrupted.
 template <class Function>
 auto CoRunOnce(const Client& client, std::string_view job, RunOnceOptions options,
                Function function) {

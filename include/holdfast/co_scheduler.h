@@ -81,6 +81,10 @@ class CoScheduler {
   // no such job. A run in progress continues.
   bool Remove(std::string_view job);
 
+  // Makes an extra run of a job on this host, outside its schedule, as `Scheduler::RunNow` does. It
+  // returns at once, and `SchedulerOptions::on_event` receives the outcome.
+  absl::Status RunNow(std::string_view job);
+
   // Returns for each job how many runs have succeeded, failed, were skipped and so on, as this host
   // saw them. The jobs are in the order in which they were added.
   std::vector<JobStats> GetStats() const;

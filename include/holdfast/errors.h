@@ -207,6 +207,10 @@ struct Failure {
   //     or they do not reach back to it.
   //   - Empty otherwise: the run may be in progress, the job is paused, or a scheduler has given
   //     the run up.
+  //
+  // If a call with `recoveries` has failed with kHeld, it is kOutcomeUnfinished if this very run
+  // has started elsewhere and has no result yet. It is empty if the job's previous run is in the
+  // way.
   std::string outcome = {};
 };
 
@@ -215,6 +219,10 @@ inline constexpr char kOutcomeOvertaken[] = "overtaken";
 
 // The `Failure::outcome` of a run that can no longer start, and may or may not have done its work.
 inline constexpr char kOutcomeUnknown[] = "unknown";
+
+// The `Failure::outcome` of a run with `recoveries` that has started, and may yet be interrupted.
+// Call again later, to get its result or to take it over.
+inline constexpr char kOutcomeUnfinished[] = "unfinished";
 
 // Returns the details of a lock error, or nullopt if `status` has none. There are always details if
 // a predicate such as IsHeldByOther or IsLost returns true. There are none for OK, kInvalidArgument

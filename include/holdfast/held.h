@@ -21,13 +21,14 @@ class Held {
  public:
   // Creates a view of `lock`, which must outlive the view. `lock` is a Lock or a BlockingLock. In
   // tests, it can be any object with the members names(), fences(), fence(), lost() and
-  // valid_for(). The member slot() is optional: without it, the view's slot() returns 0.
+  // valid_for(). The members slot() and recovery() are optional, and count as 0 if missing.
   template <class AnyLock>
   explicit Held(const AnyLock& lock)
       : names_(lock.names()),
         fences_(lock.fences()),
         fence_(lock.fence()),
         slot_(SlotOf(lock)),
+        recovery_(RecoveryOf(lock)),
         lost_(lock.lost()),
         lock_(&lock),
         valid_for_(
@@ -46,6 +47,10 @@ class Held {
   // Returns the number of this semaphore permit, starting at 1, or 0 if the lock is not a permit.
   int slot() const { return slot_; }
 
+  // For a job with `recoveries`, returns 0 if this is the first start of the run, and otherwise the
+  // number of this recovery, from 1. A recovery may find a part of the work done.
+  int recovery() const { return recovery_; }
+
   // Returns how much longer the lock is certain to be held, or 0 if it is lost.
   std::chrono::nanoseconds valid_for() const { return valid_for_(lock_); }
 
@@ -63,10 +68,20 @@ class Held {
     }
   }
 
+  template <class AnyLock>
+  static int RecoveryOf(const AnyLock& lock) {
+    if constexpr (requires { requires std::convertible_to<decltype(lock.recovery()), int>; }) {
+      return static_cast<int>(lock.recovery());
+    } else {
+      return 0;
+    }
+  }
+
   std::span<const std::string> names_;
   std::span<const std::uint64_t> fences_;
   std::uint64_t fence_;
   int slot_;
+  int recovery_;
   std::stop_token lost_;
   const void* lock_;
   std::chrono::nanoseconds (*valid_for_)(const void*);

@@ -102,6 +102,11 @@ class Lock {
   // have chosen to run the job anyway, with Unknown::kRun or `ClientOptions::trust_failover`.
   bool may_repeat() const;
 
+  // For the lock of a job with `Firing::recoveries`, returns 0 if this is the first start of the
+  // run, and otherwise the number of this recovery, from 1. A recovery may find a part of the work
+  // done. Returns 0 for any other lock.
+  int recovery() const;
+
   // Returns whether this is a read lock, which several readers can hold together. You get a read
   // lock with `AcquireOptions::shared`, or by calling Downgrade.
   bool shared() const;
@@ -234,6 +239,8 @@ class Lock {
   // For the lock of a scheduled job (`AcquireOptions::firing`), sets the result that the job's
   // history shows for this run, such as "ok" or "exit 3". Call it before you release or destroy the
   // Lock, and not concurrently with the release. `holdfast jobs` displays the history.
+  // With `Firing::recoveries`, pass "stopped" if the work was interrupted, so that another caller
+  // may finish it.
   // Limits: only the first 64 bytes are stored. Colons and control characters become spaces.
   void SetOutcome(std::string_view how);
 

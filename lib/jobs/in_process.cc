@@ -16,11 +16,12 @@
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
 #include "holdfast/detail/client_access.h"
+#include "holdfast/detail/held_call.h"
 #include "holdfast/detail/stoppable.h"
 #include "holdfast/errors.h"
-#include "holdfast/sync/run_once.h"
 #include "jobs/core/job_host.h"
 #include "jobs/core/job_time.h"
+#include "jobs/job_retries.h"
 #include "jobs/scheduler_io.h"
 #include "lock/client_state.h"
 #include "lock/core/failure.h"
@@ -30,6 +31,14 @@
 
 namespace holdfast::detail {
 namespace {
+
+JobEvent EventWithoutRun(const std::string& job, core::JobTime planned, JobEvent::Kind kind,
+                         const Failure& failure) {
+  return {.kind = kind,
+          .job = job,
+          .planned = std::chrono::floor<std::chrono::seconds>(planned),
+          .status = core::MakeFailure(job, failure)};
+}
 
 // One attempt of a scheduler at a scheduled run: acquires the lock, has a worker call the function,
 // repeats a failed call, and records the outcome.
@@ -56,6 +65,7 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   void Begin();
 
  private:
+  Firing RunToAskFor() const;
   void OnAcquired(absl::StatusOr<Lock> lock);
   void Withdraw(std::string why, bool failed_start);
   void StartRun();
@@ -66,7 +76,8 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   void Retry();
   void EndRun();
   void OnReleased(const absl::Status& released);
-  void OnWithdrawn(const absl::Status&) { End(); }
+  void OnWithdrawn(const absl::Status&) { EndWithoutRun(); }
+  void EndWithoutRun();
   void End();
 
   const asio::any_io_executor& strand() const { return context_.setup.strand; }
@@ -76,7 +87,8 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   std::shared_ptr<JobTable::Entry> entry_;
   std::optional<StopSignal> cancel_acquire_;  // Cancels the wait for the lock.
   std::optional<Lock> lock_;
-  std::string error_;  // Why the run has not started.
+  std::string error_;     // Why the run has not started.
+  absl::Status refusal_;  // The error of the acquire, if that has failed.
   bool failed_start_ = false;
 
   // The members below are set once the run starts.
@@ -97,16 +109,10 @@ void InProcessRun::Begin() {
     End();
     return;
   }
-  // The acquire call never queues, because the scheduler itself waits for a previous run to end,
-  // and for nodes to leave their quarantine.
-  const bool overlaps = entry_->options.overlap == Overlap::kAllow;
-  AcquireOptions acquire =
-      ToAcquire(RunOnceOptions{.instant = attempt_.planned,
-                               .overlap = overlaps ? Overlap::kAllow : Overlap::kSkip,
-                               .wait = attempt_.wait,
-                               .ttl = entry_->options.ttl,
-                               .max_run = entry_->options.max_run});
-  if (acquire.firing) acquire.firing->unknown = entry_->options.unknown;
+  const AcquireOptions acquire = {.ttl = entry_->options.ttl,
+                                  .wait = attempt_.wait,
+                                  .max_hold = entry_->options.max_run,
+                                  .firing = RunToAskFor()};
   cancel_acquire_.emplace(strand(), context_.stop);
   context_.setup.client.Acquire(
       attempt_.job, acquire,
@@ -115,11 +121,28 @@ void InProcessRun::Begin() {
           net::WeakHandler(strand(), weak_from_this(), &InProcessRun::OnAcquired)));
 }
 
+Firing InProcessRun::RunToAskFor() const {
+  const JobOptions& options = entry_->options;
+  Firing run = {
+      .instant = attempt_.planned, .overlap = options.overlap, .unknown = options.unknown};
+  if (attempt_.is_extra) {
+    run.trigger = Trigger::kTimer;
+    return run;
+  }
+  // The scheduler itself waits for a previous run to end, for nodes to leave their quarantine, and
+  // for the result of a run that another host has started.
+  if (run.overlap == Overlap::kQueue) run.overlap = Overlap::kSkip;
+  run.recoveries = options.recoveries;
+  run.waits_for_result = false;
+  return run;
+}
+
 void InProcessRun::OnAcquired(absl::StatusOr<Lock> lock) {
   cancel_acquire_.reset();
   if (!lock.ok()) {
     if (!IsAlreadyRun(lock.status())) error_ = std::string(lock.status().message());
-    End();
+    refusal_ = lock.status();
+    EndWithoutRun();
     return;
   }
   lock_ = *std::move(lock);
@@ -149,17 +172,19 @@ void InProcessRun::Withdraw(std::string why, bool failed_start) {
 }
 
 void InProcessRun::StartRun() {
-  started_run_ = {{.planned = attempt_.planned,
+  started_run_ = {{.planned = ClientAccess::RecordedTimeOf(*lock_),
                    .began = UnixNow(),
                    .owner = OwnerTextOf(ClientAccess::StateOf(context_.setup.client).options()),
                    .fence = lock_->fence(),
                    .overlaps = entry_->options.overlap == Overlap::kAllow,
                    .may_repeat = lock_->may_repeat()},
                   std::string(lock_->token())};
+  if (RunToAskFor().recoveries > 0) started_run_.mark = lock_->recovery();
   event_ = {.job = attempt_.job,
             .planned = std::chrono::floor<std::chrono::seconds>(attempt_.planned),
             .late = attempt_.late,
-            .fence = lock_->fence()};
+            .fence = lock_->fence(),
+            .recovery = lock_->recovery()};
   held_.emplace(*lock_);
   stop_function_.emplace({context_.patience_over, held_->lost()});
   began_at_ = std::chrono::steady_clock::now();
@@ -203,7 +228,9 @@ void InProcessRun::OnReturned(const CallEnd& end) {
   const std::stop_token stop = stop_function_->token();
   // A function that was cancelled has no error of its own. The reason for the cancellation counts.
   event_.status = WasInterrupted(end, stop) ? absl::OkStatus() : StatusOfCall(end, "the job");
-  end_ = {.result = OutcomeOf(event_.status), .was_told_to_stop = stop.stop_requested()};
+  end_ = {.result = OutcomeOf(event_.status),
+          .was_told_to_stop = stop.stop_requested(),
+          .is_recoverable = started_run_.mark.has_value()};
   if (!event_.status.ok()) LogFailure();
   if (event_.status.ok() || started_run_.run.retries == entry_->options.retries) {
     EndRun();
@@ -211,7 +238,8 @@ void InProcessRun::OnReturned(const CallEnd& end) {
   }
   net::AwaitStop(
       strand(), {context_.stop, stop}, [self = shared_from_this()] { self->Retry(); },
-      entry_->options.retry_delay);
+      PauseBeforeRetry(started_run_.run.retries + 1, entry_->options.retry_delay,
+                       entry_->options.max_retry_delay));
 }
 
 // The job's history has only the code of an error, because its message may contain secrets.
@@ -233,6 +261,7 @@ void InProcessRun::LogFailure() {
 
 void InProcessRun::Retry() {
   if (context_.stop.stop_requested() || stop_function_->requested()) {
+    end_.was_told_to_stop = true;  // The retry might have succeeded.
     EndRun();
   } else {
     CallFunction();
@@ -269,6 +298,20 @@ void InProcessRun::OnReleased(const absl::Status& released) {
   });
 }
 
+// The scheduler reports what becomes of a scheduled time, but knows nothing of an extra run.
+void InProcessRun::EndWithoutRun() {
+  if (attempt_.is_extra) {
+    using Kind = JobEvent::Kind;
+    JobEvent event = EventWithoutRun(attempt_.job, attempt_.planned, Kind::kNotRun,
+                                     {.kind = Failure::Kind::kUndecided, .summary = error_});
+    if (!refusal_.ok()) event.status = refusal_;
+    if (IsHeldByOther(refusal_)) event.kind = Kind::kSkipped;
+    if (IsAlreadyRun(refusal_)) event.kind = Kind::kElsewhere;
+    context_.setup.jobs->Report(entry_.get(), event);
+  }
+  End();
+}
+
 void InProcessRun::End() {
   // The worker is released here, because that waits for its thread. This object's destructor might
   // run on that very thread.
@@ -276,14 +319,6 @@ void InProcessRun::End() {
   worker_.thread = nullptr;
   lock_.reset();
   context_.on_over(error_, failed_start_);
-}
-
-JobEvent EventWithoutRun(const std::string& job, core::JobTime planned, JobEvent::Kind kind,
-                         const Failure& failure) {
-  return {.kind = kind,
-          .job = job,
-          .planned = std::chrono::floor<std::chrono::seconds>(planned),
-          .status = core::MakeFailure(job, failure)};
 }
 
 // Passes the jobs of a JobTable to a SchedulerIo, and makes an InProcessRun for each attempt. All
@@ -338,6 +373,10 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
   // Passes on to the scheduler that a job was added to the table or removed from it.
   void OnJobChanged(const std::string& job) {
     if (!scheduler_) return;
+    if (job.empty()) {
+      BeginRequestedRuns();
+      return;
+    }
     const std::shared_ptr<JobTable::Entry> entry = jobs().Find(job);
     if (entry == nullptr) {
       scheduler_->Remove(job);
@@ -347,6 +386,16 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
                     entry->added_at);
   }
 
+  void BeginRequestedRuns() {
+    while (!stop_.requested() && scheduler_->MayBeginExtraRun()) {
+      const std::optional<std::string> job = jobs().TakeRunRequest();
+      if (!job) return;
+      // The notice that the job was added may still be on its way.
+      if (!scheduler_->HasJob(*job)) OnJobChanged(*job);
+      scheduler_->BeginExtraRun(*job);
+    }
+  }
+
   void StartAttempt(const core::JobAttempt& attempt) override {
     auto on_over = [this, id = attempt.id](const std::string& error, bool failed_start) {
       // A request to stop cancels the attempts. The scheduler must learn of that request first, or
@@ -354,6 +403,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
       if (stop_.requested()) Stop();
       runs_.erase(id);
       scheduler_->OnAttemptOver(id, error, failed_start);
+      BeginRequestedRuns();
     };
     const auto run = std::make_shared<InProcessRun>(
         InProcessRun::Context{setup_, *scheduler_, stop_.token(), patience_over_.get_token(),

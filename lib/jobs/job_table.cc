@@ -1,5 +1,6 @@
 #include "jobs/job_table.h"
 
+#include <algorithm>
 #include <ranges>
 
 #include "absl/strings/str_cat.h"
@@ -8,6 +9,7 @@
 #include "base/time.h"
 #include "holdfast/detail/ttl.h"
 #include "jobs/core/scheduler_heartbeat.h"
+#include "jobs/job_retries.h"
 #include "jobs/job_stats.h"
 #include "jobs/scheduler_io.h"
 #include "lock/core/limits.h"
@@ -24,6 +26,9 @@ absl::Status CheckJobToAdd(const std::string& job, const JobOptions& options) {
   status.Update(core::CheckRange("spread", options.spread, kNone, kDay));
   status.Update(core::CheckRange("retry_delay", options.retry_delay, kNone, kDay));
   status.Update(core::CheckNumber("retries", options.retries, 0, kMostJobRetries));
+  status.Update(core::CheckRange("max_retry_delay", options.max_retry_delay, kNone, kDay));
+  status.Update(CheckRetryDelays(options, {"retry_delay", "max_retry_delay", "max_run"}));
+  status.Update(core::CheckRecoveries(options.recoveries, options.overlap));
   const std::chrono::milliseconds ttl =
       ResolveTtl({.ttl = options.ttl, .max_hold = options.max_run});
   status.Update(core::CheckAcquire({.ttl = ttl, .max_hold = options.max_run}, kDay));
@@ -80,7 +85,27 @@ absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<Jo
 bool JobTable::Remove(const std::string& job) {
   const MutexLock lock(mutex_);
   if (watcher_) watcher_(job);
+  std::erase(run_requests_, job);
   return entries_.erase(job) > 0;
+}
+
+absl::Status JobTable::RunNow(const std::string& job) {
+  const MutexLock lock(mutex_);
+  if (!entries_.contains(job)) {
+    return absl::NotFoundError(
+        absl::StrCat("the scheduler has no job \"", core::Printable(job), "\"; call Add first"));
+  }
+  if (!std::ranges::contains(run_requests_, job)) run_requests_.push_back(job);
+  if (watcher_) watcher_("");
+  return absl::OkStatus();
+}
+
+std::optional<std::string> JobTable::TakeRunRequest() {
+  const MutexLock lock(mutex_);
+  if (run_requests_.empty()) return std::nullopt;
+  std::string job = std::move(run_requests_.front());
+  run_requests_.pop_front();
+  return job;
 }
 
 std::vector<JobStats> JobTable::GetStats() const {
@@ -95,6 +120,7 @@ void JobTable::Watch(Watcher watcher) {
   watcher_ = std::move(watcher);
   if (!watcher_) return;
   for (const auto& [job, entry] : entries_) watcher_(job);
+  watcher_("");
 }
 
 std::shared_ptr<JobTable::Entry> JobTable::Find(const std::string& job) const {

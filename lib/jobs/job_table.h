@@ -5,9 +5,11 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,19 +39,23 @@ class JobTable {
   JobTable(SchedulerOptions options, const ClientOptions& client)
       : options_(std::move(options)), max_ttl_(client.max_ttl), is_read_only_(client.read_only) {}
 
-  // These three implement Scheduler's functions of the same names.
+  // These four implement Scheduler's functions of the same names.
   absl::Status Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
                    JobOptions options);
   bool Remove(const std::string& job);
+  absl::Status RunNow(const std::string& job);
   std::vector<JobStats> GetStats() const;
 
   const SchedulerOptions& options() const { return options_; }
   // Fails if the scheduler is running already. It counts as running while the ticket lives.
   absl::StatusOr<SoleRun::Ticket> BeginRun();
 
-  // Calls `watcher` for each job now, and for each job that is added or removed later. The watcher
-  // must not call the table. A null watcher ends the calls.
+  // Calls `watcher` for each job now, and for each job that is added or removed later. It gets ""
+  // if TakeRunRequest() may have a result. The watcher must not call the table. A null watcher ends
+  // the calls.
   void Watch(Watcher watcher);
+  // Removes the oldest request of RunNow(), and returns its job.
+  std::optional<std::string> TakeRunRequest();
   // Returns null if there is no such job.
   std::shared_ptr<Entry> Find(const std::string& job) const;
   // Adds the event to the job's counters, unless `entry` is null, and passes it to the
@@ -64,6 +70,7 @@ class JobTable {
   mutable CheckedMutex mutex_;
   std::map<std::string, std::shared_ptr<Entry>> entries_ ABSL_GUARDED_BY(mutex_);
   std::uint64_t last_job_number_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::deque<std::string> run_requests_ ABSL_GUARDED_BY(mutex_);  // Each names one of `entries_`.
   Watcher watcher_ ABSL_GUARDED_BY(mutex_);
 };
 

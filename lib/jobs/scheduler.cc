@@ -127,6 +127,11 @@ absl::Status Scheduler::AddJob(const std::string& job, CronTimes times,
 
 bool Scheduler::Remove(std::string_view job) { return state_->jobs().Remove(std::string(job)); }
 
+absl::Status Scheduler::RunNow(std::string_view job) {
+  RETURN_IF_ERROR(state_->CheckClientIsOpen());
+  return state_->jobs().RunNow(std::string(job));
+}
+
 absl::Status Scheduler::Run(std::stop_token stop) { return state_->Run(stop); }
 
 absl::Status Scheduler::Start() { return state_->Start(); }
@@ -150,6 +155,11 @@ absl::Status CoScheduler::AddJob(const std::string& job, CronTimes times,
 }
 
 bool CoScheduler::Remove(std::string_view job) { return parts_.jobs->Remove(std::string(job)); }
+
+absl::Status CoScheduler::RunNow(std::string_view job) {
+  RETURN_IF_ERROR(detail::ClientAccess::StateOf(parts_.client).CheckOpen());
+  return parts_.jobs->RunNow(std::string(job));
+}
 
 std::vector<JobStats> CoScheduler::GetStats() const { return parts_.jobs->GetStats(); }
 

@@ -52,7 +52,8 @@ core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& ti
           .lost_votes_policy = options.unknown,
           .origin = origin,
           .time_limit = options.max_run,
-          .utc_offset_at = job_times.utc_offset_at};
+          .utc_offset_at = job_times.utc_offset_at,
+          .recoveries = options.recoveries};
 }
 
 SchedulerIo::SchedulerIo(const asio::any_io_executor& strand, Client client,

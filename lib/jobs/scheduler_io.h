@@ -57,6 +57,9 @@ class SchedulerIo final : private core::JobHost {
   void SetHasReloadFailed(bool has_failed);
   void Put(core::JobSpec spec, core::JobTime defined_at, std::vector<core::JobSpec> rivals = {});
   void Remove(const std::string& name);
+  bool HasJob(const std::string& name) const { return scheduler_.HasJob(name); }
+  bool MayBeginExtraRun() const { return scheduler_.MayBeginExtraRun(); }
+  void BeginExtraRun(const std::string& name) { scheduler_.BeginExtraRun(name); }
   // `on_idle` is called once, when is_idle() has become true. It may destroy the scheduler.
   void Stop(std::function<void()> on_idle = nullptr);
   // Switches to this client, once it has tried to connect to all nodes, and the scheduler waits for

@@ -96,6 +96,7 @@ std::uint64_t BlockingLock::fence() const { return lock_->fence(); }
 std::span<const std::uint64_t> BlockingLock::fences() const { return lock_->fences(); }
 int BlockingLock::slot() const { return lock_->slot(); }
 bool BlockingLock::may_repeat() const { return lock_->may_repeat(); }
+int BlockingLock::recovery() const { return lock_->recovery(); }
 bool BlockingLock::shared() const { return lock_->shared(); }
 bool BlockingLock::kept() const { return lock_->kept(); }
 std::string_view BlockingLock::token() const { return lock_->token(); }

@@ -178,6 +178,7 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
   fences_.assign(fences_.size(), engine.fence(*id));
   id_ = *id;
   may_repeat_ = is_job_lock_ && engine.may_repeat(id_);
+  if (is_job_lock_) run_start_ = engine.run_start(id_);
   engine.Observe(id_, this);  // The engine reports each change to OnValidity() and OnLost().
   const ClientOptions& options = client_.options();
   if (options.connector) options.connector->OnLock(options.key_prefix, names(), {self, &term_});
@@ -207,6 +208,10 @@ void LockState::SetRunEnd(Lock& lock, core::RunEnd end) {
 
 void ClientAccess::SetRunEnd(Lock& lock, core::RunEnd end) {
   LockState::SetRunEnd(lock, std::move(end));
+}
+
+Firing::Time ClientAccess::RecordedTimeOf(const Lock& lock) {
+  return LockState::RunStartOf(lock).recorded_time;
 }
 
 }  // namespace detail
@@ -243,6 +248,7 @@ std::uint64_t Lock::fence() const { return parts_.state->fences().front(); }
 std::span<const std::uint64_t> Lock::fences() const { return parts_.state->fences(); }
 int Lock::slot() const { return parts_.state->slot(); }
 bool Lock::may_repeat() const { return parts_.state->may_repeat(); }
+int Lock::recovery() const { return detail::LockState::RunStartOf(*this).recovery; }
 bool Lock::shared() const { return parts_.state->shared(); }
 bool Lock::kept() const { return core::IsTokenOfKeptLock(token()); }
 std::string_view Lock::token() const { return parts_.state->token(); }

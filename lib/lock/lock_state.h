@@ -61,6 +61,9 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   int slot() const { return slot_; }
   bool is_taken_over() const { return is_taken_over_; }
   bool may_repeat() const { return may_repeat_; }
+  static const core::RunStart& RunStartOf(const Lock& lock) {
+    return lock.parts_.state->run_start_;
+  }
   bool shared() const { return is_reader_or_permit_ && slot_ == 0; }
   // Records that this exclusive lock becomes a read lock, or returns why it cannot be downgraded.
   absl::Status BecomeReader();
@@ -146,6 +149,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   std::unique_ptr<const std::string> owner_;  // The text of AcquireOptions::owner, or null.
   int slot_ = 0;
   bool may_repeat_ = false;
+  core::RunStart run_start_;  // Only for the lock of a job.
   absl::InlinedVector<std::uint64_t, 1> fences_;
   std::atomic<bool> is_unused_ = false;
   std::unique_ptr<core::RunEnd> run_end_;  // Null unless SetRunEnd() was called.

@@ -15,6 +15,10 @@
 #include "holdfast/nodes.h"
 #include "holdfast/options.h"
 
+namespace holdfast::core {
+struct StartedRun;
+}  // namespace holdfast::core
+
 namespace holdfast::detail {
 
 template <class Result>
@@ -45,10 +49,9 @@ struct JobCalls {
   static void CheckRestart(const Client& client, const RestartCheckOptions& options,
                            AdminDone<RestartCheck> done);
 
-  // Restores a job's record on nodes that have lost it, and adds `ran`, whose lock had `token`.
+  // Restores a job's record on nodes that have lost it, and adds `ran`, unless that is null.
   // The blocking form ignores a failure, because the acquire that follows reports the same cause.
-  static void SyncJob(const Client& client, const std::string& name,
-                      const std::optional<JobRecord::Run>& ran, const std::string& token,
+  static void SyncJob(const Client& client, const std::string& name, const core::StartedRun* ran,
                       Completion<absl::Status> done);
   static void SyncJob(const BlockingClient& client, std::string_view name);
   // If `result` says that the nodes have refused `run`, notes that in the job's history, and adds

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_DETAIL_CLIENT_ACCESS_H_
 #define HOLDFAST_DETAIL_CLIENT_ACCESS_H_
 
+#include <chrono>
 #include <memory>
 
 namespace holdfast {
@@ -25,6 +26,9 @@ struct ClientAccess {
   static const Client& Async(const BlockingClient& client);
   // As Lock::SetOutcome(), with all that decides the outcome of the run (J24).
   static void SetRunEnd(Lock& lock, core::RunEnd end);
+  // For the lock of a job: the time under which the nodes have recorded its run. That of a recovery
+  // differs from the scheduled time (J26).
+  static std::chrono::sys_time<std::chrono::milliseconds> RecordedTimeOf(const Lock& lock);
 };
 
 // Follows a client through its closing, which outlasts the Client objects. Use it only on the

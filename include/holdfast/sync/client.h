@@ -104,6 +104,10 @@ class BlockingLock {
   // failover.
   bool may_repeat() const;
 
+  // For the lock of a job with `Firing::recoveries`, returns 0 if this is the first start of the
+  // run, and otherwise the number of this recovery, from 1. Returns 0 for any other lock.
+  int recovery() const;
+
   // Returns whether this is a read lock, which other readers may hold at the same time.
   bool shared() const;
 

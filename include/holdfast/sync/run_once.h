@@ -76,6 +76,17 @@ struct RunOnceOptions {
   // RunOnce waits until that time is over, and only then starts to count `wait`. It does not wait
   // if `wait` is 0.
   Unknown unknown = Unknown::kSkip;
+  // How many times the run may be started again if it is interrupted, from 0 to 10. That is the
+  // case if its process dies, its lock is lost, or the function returns kCancelled. The next call
+  // for the same scheduled time, such as a queue's redelivery, then runs the function with a larger
+  // fencing token, and `Held::recovery()` counts these starts. So the work must be safe to repeat.
+  // A run that has succeeded or failed is not repeated.
+  //
+  // While another host has the run in progress, RunOnce waits for its result, for at least `ttl`
+  // plus 1 s unless `wait` is 0. It then returns an error for which IsHeldByOther() is true.
+  // Limits: `overlap` must not be kAllow. `instant` must be a whole second, unless `apart` is at
+  //   least 100 ms.
+  int recoveries = 0;
 };
 
 namespace detail {
@@ -87,7 +98,8 @@ inline Firing ToFiring(const RunOnceOptions& options) {
           .catch_up_to = options.catch_up_to,
           .unknown = options.unknown,
           .waits_for_quarantine = options.unknown == Unknown::kRun,
-          .trigger = options.apart.count() > 0 ? Trigger::kTimer : Trigger::kSchedule};
+          .trigger = options.apart.count() > 0 ? Trigger::kTimer : Trigger::kSchedule,
+          .recoveries = options.recoveries};
 }
 
 inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
@@ -118,8 +130,8 @@ inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
 // If IsHeldByOther, IsUndecided or IsNoQuorum is true for the error, it is possible that no host
 // has run the job for this scheduled time. You can call RunOnce again, or skip the run.
 // Failures: once the function has started, the run counts as done, even if the function fails or
-//   throws. If the process dies, no other host repeats the run either, because no host knows how
-//   far the run got.
+//   throws. If the process dies, no other host repeats the run either, unless you set
+//   `RunOnceOptions::recoveries`.
 // Cancellation: a stop request on `cancel` ends the wait for the lock with kCancelled. A running
 //   function is not interrupted.
 template <class Function>

@@ -75,11 +75,23 @@ struct JobOptions {
   // How many times a failed run is retried, at most 100. The same host makes all attempts, and
   // holds the job's lock between them.
   int retries = 0;
-  // The pause before each retry of a failed run, at most a day.
+  // The pause before each retry of a failed run, at most a day. With `retries`, it must be shorter
+  // than any `max_run`, which counts these pauses too.
   std::chrono::milliseconds retry_delay{10'000};
   // Whether to run the job if Redis cannot tell whether it has already run, because a restart or
   // failover may have lost the record. By default, the run is skipped.
   Unknown unknown = Unknown::kSkip;
+  // If this is set, the pause doubles with each retry, from `retry_delay` up to this value, which
+  // is at most a day. With 0, all pauses are the same.
+  std::chrono::milliseconds max_retry_delay{0};
+  // How many times a run may be started again if it is interrupted, from 0 to 10. That is the case
+  // if its host dies, its lock is lost, a shutdown cuts it short, or the function returns
+  // kCancelled. One scheduler then repeats the run with a larger fencing token, so the work must be
+  // safe to repeat. A run that has succeeded or failed is not repeated.
+  //
+  // Once the job's next run is due, an interrupted run is recovered only with Missed::kAll. If
+  // every run must finish, also set Overlap::kQueue. Overlap::kAllow is refused.
+  int recoveries = 0;
 };
 
 // Describes the current run to a job's function. A JobRun is valid until the function returns.
@@ -108,6 +120,11 @@ class JobRun {
 
   // Returns 1 for the first call of the function in this run, 2 for its first retry, and so on.
   int attempt() const { return attempt_; }
+
+  // Returns 0 for the first start of this run. If the run was interrupted and is being repeated
+  // (`JobOptions::recoveries`), returns the number of this recovery, from 1. Each recovery has its
+  // own retries, so attempt() starts at 1 again.
+  int recovery() const { return held_.recovery(); }
 
  private:
   std::chrono::sys_seconds planned_;
@@ -151,6 +168,8 @@ struct JobEvent {
   // `status` describes only the last attempt, so this list is not empty for a run that has
   // succeeded on a retry.
   std::vector<absl::Status> retried_errors = {};
+  // The `JobRun::recovery()` of the run, or 0 if the function did not run on this host.
+  int recovery = 0;
 };
 
 // Returns the name of a kind of event: "ran", "failed", "lost", "elsewhere", "skipped" or
@@ -279,6 +298,18 @@ class Scheduler {
   // To prevent that, call `Client::RetireJob`, or set `SchedulerOptions::source` so that Remove
   // retires the job for you.
   bool Remove(std::string_view job);
+
+  // Makes an extra run of a job on this host, outside its schedule, as `holdfast jobs run` does. It
+  // returns at once, and `SchedulerOptions::on_event` receives the outcome, also if the run cannot
+  // start, for example because the job is paused or its previous run is in progress. The run has
+  // the present time as its scheduled time, and the job's options except `recoveries`.
+  //
+  // The request waits while the scheduler is not running, or has reached `max_running`. Further
+  // requests for the job in that time cause no further run. A job's runs never start out of order,
+  // so the extra run displaces any earlier run that is still to be caught up or recovered.
+  // Errors: kNotFound if this scheduler has no such job. kCancelled if the client is closed, and
+  //   kFailedPrecondition if it was created before a fork.
+  absl::Status RunNow(std::string_view job);
 
   // Runs the jobs at their scheduled times, and blocks until you request a stop through `stop`.
   // Errors: kFailedPrecondition if the scheduler is already running, or if its client was created

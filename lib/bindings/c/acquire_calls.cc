@@ -67,7 +67,7 @@ void AcquireCalls::RestoreJobRecordAndSend(const CallPtr& call) {
     asio::post(executor, [this, call] { Send(call); });
   };
   const std::string& job = call->request.names.list().front();
-  detail::JobCalls::SyncJob(*client_, job, std::nullopt, "", std::move(then_send));
+  detail::JobCalls::SyncJob(*client_, job, /*ran=*/nullptr, std::move(then_send));
 }
 
 void AcquireCalls::Send(const CallPtr& call) {

@@ -104,8 +104,7 @@ void VisitFields(Order& order, Options& options, Visitor& visit) {
 
 JobRecord::Time TimeOfTimerRun() {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
-  const bool is_whole_second = now == std::chrono::floor<std::chrono::seconds>(now);
-  return is_whole_second ? now + std::chrono::milliseconds(1) : now;
+  return core::TimeOfTimerRun(now);
 }
 
 std::string OrderVariable(const JobOrder& order, const CommonOptions& options) {

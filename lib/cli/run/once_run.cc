@@ -58,7 +58,7 @@ ExitStatus OnceRun::Run(const absl::Status& opened) {
   const absl::Status startable =
       plan.ok() ? CheckStart(*plan, order_.settings.is_shell_line) : plan.status();
   if (!startable.ok()) return FailStart(startable);
-  if (!requester_->syncs_job()) Sync(std::nullopt);
+  if (!requester_->syncs_job()) Sync(/*ended=*/nullptr);
   Obtained obtained = AcquireForRun(context_, run_, options_, requester_->verbosity());
   if (!obtained.lock.ok()) {
     if (!requester_->syncs_job()) obtained.lock = RecordIfRefused(obtained.lock.status());
@@ -177,14 +177,14 @@ bool OnceRun::AwaitRetry(const HeldRun& hold, RunResult& result) {
 void OnceRun::Record() {
   const bool reported = requester_->ReportRun(started_);
   // The release has stored the result, but the output would die with a scheduler that is killed.
-  if (!reported || !started_.run.output.empty()) Sync(started_.run);
+  if (!reported || !started_.run.output.empty()) Sync(&started_);
 }
 
 // A failure is ignored: the acquire or the release reports the same cause.
-void OnceRun::Sync(const std::optional<JobRecord::Run>& ended) {
+void OnceRun::Sync(const core::StartedRun* ended) {
   if (run_.names.size() > 1) return;  // The acquire refuses that.
   const auto sync = [&](auto done) {
-    detail::JobCalls::SyncJob(context_.client(), name(), ended, started_.nonce, done);
+    detail::JobCalls::SyncJob(context_.client(), name(), ended, done);
   };
   context_.Await(sync).IgnoreError();
 }

@@ -36,7 +36,7 @@ class OnceRun {
   RunResult Try(HeldRun& hold, const ChildPlan& plan);
   bool AwaitRetry(const HeldRun& hold, RunResult& result);
   void Record();
-  void Sync(const std::optional<JobRecord::Run>& ended);
+  void Sync(const core::StartedRun* ended);
   absl::Status RecordIfRefused(const absl::Status& failure);
 
   absl::Status RelayOutput(ChildPlan& plan);

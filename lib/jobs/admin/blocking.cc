@@ -48,7 +48,7 @@ absl::StatusOr<JobList> BlockingClient::SyncJobs() const {
 
 void detail::JobCalls::SyncJob(const BlockingClient& client, std::string_view name) {
   const auto start = [&](auto handler) {
-    SyncJob(*client.client_, std::string(name), std::nullopt, "", std::move(handler));
+    SyncJob(*client.client_, std::string(name), /*ran=*/nullptr, std::move(handler));
   };
   client.thread_->Await<absl::Status>(start).IgnoreError();
 }
@@ -72,7 +72,7 @@ absl::StatusOr<RestartCheck> BlockingClient::CheckRestart(
 void detail::JobCalls::StartSyncJob(const BlockingClient& client, const std::string& name,
                                     Completion<absl::Status> done) {
   client.thread_->StartWithCallback(std::move(done), [&](auto handler) {
-    SyncJob(*client.client_, name, std::nullopt, "", std::move(handler));
+    SyncJob(*client.client_, name, /*ran=*/nullptr, std::move(handler));
   });
 }
 

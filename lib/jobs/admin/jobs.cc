@@ -201,8 +201,7 @@ void JobCalls::InspectJob(ClientState& client, const std::string& name,
       });
 }
 
-void JobCalls::SyncJob(const Client& client, const std::string& name,
-                       const std::optional<JobRecord::Run>& ran, const std::string& token,
+void JobCalls::SyncJob(const Client& client, const std::string& name, const core::StartedRun* ran,
                        Completion<absl::Status> done) {
   const auto created = admin::JobSyncer::Create(client, name);
   if (!created.ok()) {
@@ -213,17 +212,16 @@ void JobCalls::SyncJob(const Client& client, const std::string& name,
   core::JobSyncDone finish = [syncer, name, done = std::move(done)](auto&&) mutable {
     done(syncer->CheckQuorumAnswered(name));
   };
-  if (!ran) {
+  if (ran == nullptr) {
     syncer->Sync(std::move(finish));
     return;
   }
   // The run is added only after a first sync, and is written by a second one. A copy of the record
   // that has not seen the job's last reset would lose the run in the merge (J11).
-  syncer->Sync(
-      [syncer, run = core::StartedRun{*ran, token}, finish = std::move(finish)](auto&&) mutable {
-        syncer->record().MergeFact(run);
-        syncer->Sync(std::move(finish));
-      });
+  syncer->Sync([syncer, run = *ran, finish = std::move(finish)](auto&&) mutable {
+    syncer->record().MergeFact(run);
+    syncer->Sync(std::move(finish));
+  });
 }
 
 void JobCalls::RecordIfRefused(const Client& client, const std::string& name, const Firing& run,
@@ -242,7 +240,9 @@ void JobCalls::RecordIfRefused(const Client& client, const std::string& name, co
                 done = std::move(done)](const core::JobSyncResult& read) mutable {
     const core::ExplainedRefusal refusal = core::ExplainRefusal(
         run, GetFailure(result).value_or(Failure()), read.nodes, syncer->record());
-    if (IsAlreadyRun(result)) result = core::MakeFailure(name, refusal.failure);
+    if (IsAlreadyRun(result) || refusal.failure.outcome == kOutcomeUnfinished) {
+      result = refusal.AsStatus(name);
+    }
     if (!refusal.trace) {
       done(std::move(result));
       return;

@@ -17,10 +17,12 @@ std::vector<BadOutcome> BadOutcomesSoFar(const JobNodes& nodes, const JobState& 
   JobTime open_from = nodes.QuorumClock() + kJobClockSlack;
   for (const StartedRun& started : nodes.KnownRuns(state)) {
     const JobRecord::Run& run = started.run;
-    if (started.failed_at() != JobTime()) outcomes.push_back({run.planned, started.failed_at()});
+    if (state.WasRecovered(run.planned)) continue;
+    const JobTime time = started.scheduled_time();
+    if (started.failed_at() != JobTime()) outcomes.push_back({time, started.failed_at()});
     if (run.ended || run.overlaps) continue;
-    outcomes.push_back({run.planned, run.began});
-    if (nodes.MayBeInProgress(started)) open_from = std::min(open_from, run.planned);
+    outcomes.push_back({time, run.began});
+    if (nodes.MayBeInProgress(started)) open_from = std::min(open_from, time);
   }
   for (const JobGap& gap : state.gaps()) {
     if (gap.AsPublicGap().kind != JobRecord::Gap::Kind::kSkipped) outcomes.push_back({gap.last});

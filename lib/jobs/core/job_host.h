@@ -24,6 +24,8 @@ struct JobAttempt {
   bool late = false;     // Whether the run catches up on a missed time.
   // The user whose crontab has the job, or "". Several users may have a job of the same name.
   std::string user = {};
+  // Whether this is for an extra run outside the schedule (SchedulerCore::BeginExtraRun()).
+  bool is_extra = false;
 };
 
 // Runs a scheduler's jobs, and writes its log. No function of this class may call the scheduler

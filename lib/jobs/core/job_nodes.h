@@ -41,6 +41,8 @@ struct JobNode {
   // After a loss of data, the node also refuses the times that it may have granted before, unless
   // the policy is Unknown::kRun.
   JobTime LatestRefusedTime(Unknown lost_votes_policy) const;
+  // As LatestRefusedTime(), but whatever the node's entries are: the time is too old, or forgotten.
+  JobTime LatestForgottenTime(Unknown lost_votes_policy) const;
   // Returns the scheduled time after which the node certainly still has all its votes for runs.
   JobTime StartOfVoteHistory() const;
 
@@ -68,7 +70,8 @@ struct JobNode {
   std::optional<Pause> failover_pause = {};
   // Whether the client's check for lost data has failed on this node, so a loss may be undetected.
   bool has_failed_data_loss_check = false;
-  bool is_locked = false;  // Whether the job's lock is held on this node.
+  bool is_locked = false;          // Whether the job's lock is held on this node.
+  milliseconds lock_time_left{0};  // Until the lock expires. 0 without a lock or an expiry.
   // The random ID of the attempt that holds the lock. Empty if no Holdfast client holds it.
   std::string lock_nonce = {};
   std::string lock_owner = {};  // The holder's description of itself, for messages.

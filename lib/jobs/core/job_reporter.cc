@@ -11,9 +11,13 @@ void JobReporter::ReportOutcomes(const JobSpec& spec, const JobState& state, Job
   const JobTime up_to = state.settled_up_to();
   reported_up_to_ = up_to;
   if (after >= up_to) return;
-  for (const auto& [planned, run] : state.runs()) {
+  for (const auto& [stored_time, run] : state.runs()) {
+    if (state.WasRecovered(stored_time)) continue;  // A scheduled time is reported once.
+    const JobTime planned = run.scheduled_time();
     const bool is_own = std::ranges::contains(times_run_here_, planned);
-    if (after < planned && planned <= up_to && !is_own) runner_.OnRunElsewhere(spec.name, run.run);
+    if (after < planned && planned <= up_to && !is_own) {
+      runner_.OnRunElsewhere(spec.name, run.AsPublicRun());
+    }
   }
   std::erase_if(times_run_here_, [&](JobTime planned) { return planned <= up_to; });
   for (JobGap gap : state.gaps()) {

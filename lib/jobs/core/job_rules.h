@@ -50,6 +50,7 @@ struct JobSpec {
   std::string user = {};       // The user whose crontab has the job. Empty for a system file (J19).
   milliseconds time_limit{0};  // How long a run may last with all its retries. 0 means no limit.
   UtcOffsets utc_offset_at = {};  // The rules of the job's zone. Null for UTC.
+  int recoveries = 0;             // How often an interrupted run may be started again (J26).
 
   JobTimes times() const { return {next_time_after, utc_offset_at}; }
   // Returns the first moment after `time` at which a run is due, including the delay.

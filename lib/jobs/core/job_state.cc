@@ -58,7 +58,7 @@ void SanitizeField(std::string& text, std::string_view separators = "\n",
 auto RankOfRun(const StartedRun& started) {
   const JobRecord::Run& run = started.run;
   return std::tie(run.ended, run.began, run.overlaps, run.fence, started.nonce, run.outcome,
-                  run.owner);
+                  run.owner, started.mark);
 }
 
 // Reads the fields of one line of a job record, from left to right.
@@ -113,7 +113,7 @@ StartedRun ReadRunLine(JobRecordLineReader& line) {
   if (ended != JobTime()) run.ended = ended;
   run.overlaps = line.NextFlag();
   run.outcome = line.NextText();
-  run.owner = line.NextText();
+  started.SetMarkedOwner(line.NextText());
   return started;
 }
 
@@ -131,6 +131,25 @@ std::optional<GapReason> ParseGapReasonWord(std::string_view word) {
 JobRecord::Gap JobGap::AsPublicGap() const {
   const GapReasonInfo& info = InfoOfGapReason(reason);
   return {first, last, info.kind, info.text, reason == GapReason::kFailedStart};
+}
+
+JobRecord::Run StartedRun::AsPublicRun() const {
+  JobRecord::Run shown = run;
+  shown.planned = scheduled_time();
+  shown.recovery = recovery();
+  if (recovery() > 0 && !HasTimeOfTimerRun(shown.planned)) shown.trigger = Trigger::kSchedule;
+  return shown;
+}
+
+void StartedRun::SetMarkedOwner(std::string_view stored) {
+  const std::size_t tab = stored.rfind('\t');
+  mark.reset();
+  if (tab != stored.npos) mark = ParseNumber<std::uint8_t>(stored.substr(tab + 1));
+  run.owner = mark ? stored.substr(0, tab) : stored;
+}
+
+std::string StartedRun::MarkedOwner() const {
+  return mark ? absl::StrCat(run.owner, "\t", *mark) : run.owner;
 }
 
 JobRecord::Gap RefusedRun::AsPublicGap() const {
@@ -316,7 +335,7 @@ std::string JobState::HistoryText(bool with_outputs) const {
     const JobRecord::Run& run = started.run;
     absl::StrAppend(&text, "run:", UnixMs(planned), ":", started.nonce, ":", run.fence, ":",
                     UnixMs(run.began), ":", UnixMs(run.ended.value_or(JobTime())), ":",
-                    run.overlaps ? 1 : 0, ":", run.outcome, ":", run.owner, "\n");
+                    run.overlaps ? 1 : 0, ":", run.outcome, ":", started.MarkedOwner(), "\n");
     if (run.may_repeat) absl::StrAppend(&text, "repeat:", UnixMs(planned), "\n");
     if (run.trigger == Trigger::kTimer) absl::StrAppend(&text, "timer:", UnixMs(planned), "\n");
     if (run.trigger == Trigger::kRepeat) {
@@ -430,11 +449,18 @@ void JobState::MergeRunDetails(const JobRecord::Run& details) {
 
 void JobState::TrimOldestRun() {
   const auto& [planned, oldest] = *runs_.begin();
-  last_trimmed_failure_at_ = std::max(last_trimmed_failure_at_, oldest.failed_at());
-  if (!oldest.run.ended && !oldest.run.overlaps) {
-    latest_trimmed_unknown_run_ = std::max(latest_trimmed_unknown_run_, planned);
+  if (!WasRecovered(planned)) {
+    last_trimmed_failure_at_ = std::max(last_trimmed_failure_at_, oldest.failed_at());
+    if (!oldest.run.ended && !oldest.run.overlaps) {
+      latest_trimmed_unknown_run_ = std::max(latest_trimmed_unknown_run_, oldest.scheduled_time());
+    }
   }
   runs_.erase(runs_.begin());
+}
+
+bool JobState::WasRecovered(JobTime time) const {
+  const auto next = runs_.upper_bound(time);
+  return next != runs_.end() && next->second.scheduled_time() <= time;
 }
 
 bool JobState::IsGapFilledByRun(const JobGap& gap) const {
@@ -466,7 +492,9 @@ void JobState::TidyRefusedRuns() {
   });
   std::vector<RefusedRun> kept;
   for (const RefusedRun& refused : refused_runs_) {
-    const auto is_its_run = [&refused](const auto& run) { return refused.Covers(run.first); };
+    const auto is_its_run = [&refused](const auto& run) {
+      return refused.Covers(run.second.scheduled_time());
+    };
     const auto lists_it = [&refused](const RefusedRun& other) {
       return other.Covers(refused.time);
     };

@@ -56,8 +56,23 @@ struct JobGap {
 
 // A run that is known to have started.
 struct StartedRun {
-  JobRecord::Run run = {};  // Its times, fencing token, host and result.
-  std::string nonce = {};   // The random ID in the value of the run's lock.
+  // Its times, fencing token, host and result, as stored. Recovery k of the run for the time T has
+  // the time T + k ms, and so counts for T as a timer's run does (J18, J26).
+  JobRecord::Run run = {};
+  std::string nonce = {};  // The random ID in the value of the run's lock.
+  // Set if the run may be recovered: 0 for its first start, or else the number of this recovery.
+  std::optional<int> mark = {};
+
+  int recovery() const { return mark.value_or(0); }
+  JobTime scheduled_time() const { return run.planned - milliseconds(recovery()); }
+  // Whether the run may be recovered, and has no final result.
+  bool is_open() const { return mark && (!run.ended || IsInterruption(run.outcome)); }
+  // Returns the run as users see it: under its scheduled time, and with the number of its recovery.
+  JobRecord::Run AsPublicRun() const;
+
+  // Convert between the stored owner, which a tab and the mark may follow, and these members.
+  void SetMarkedOwner(std::string_view stored);
+  std::string MarkedOwner() const;
 
   // Returns when the run ended if it has failed, or else zero.
   JobTime failed_at() const {
@@ -216,6 +231,8 @@ class JobState {
     return acknowledgements_;
   }
 
+  // Whether the run that is stored under `time` was interrupted, and has been started again (J26).
+  bool WasRecovered(JobTime time) const;
   // If the scheduled `time` has a run, returns `time`. If it lies in a recorded gap, a range of
   // times without a run, returns the end of that range. Otherwise returns zero.
   JobTime EndOfRunOrGapCovering(JobTime time) const;

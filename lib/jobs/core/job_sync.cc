@@ -25,6 +25,7 @@ std::string WantedRunEntriesText(const JobNode& node, const JobState& state,
   const JobTime latest_allowed = node.now + kJobClockSlack;
   const bool has_missed_reset = state.last_reset().rank() > node.state.last_reset().rank();
   if (has_missed_reset) entries.DropAfter(latest_allowed);
+  entries.CopyEndsOfMarkedRuns(state);
   const JobPause& pause = state.pause();
   entries.UpdatePauseEntries(pause);
   // Add cutoffs, entries that stop the node from granting runs for times that are already decided.

@@ -43,6 +43,12 @@ inline std::string JobTimeText(JobTime time) {
 // time has taken it from the clock (J18).
 inline bool HasTimeOfTimerRun(JobTime time) { return UnixMs(time) % 1'000 != 0; }
 
+// Returns the time for a run that starts at `now` without a schedule. It is never a whole second,
+// so that it differs from all scheduled times (J18).
+inline JobTime TimeOfTimerRun(JobTime now) {
+  return HasTimeOfTimerRun(now) ? now : now + milliseconds(1);
+}
+
 }  // namespace holdfast::core
 
 #endif  // HOLDFAST_JOBS_CORE_JOB_TIME_H_

@@ -4,21 +4,26 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "lock/core/failure.h"
 #include "lock/core/run_outcome.h"
 
 namespace holdfast::core {
 namespace {
 
-// Returns the run whose scheduled time is closest to `time`, or null if there is no run.
+constexpr char kDeadRunPayloadUrl[] = "holdfast/dead-run";
+
+// Returns the latest start of the run whose scheduled time is closest to `time`, or null if there
+// is no run.
 const StartedRun* ClosestRun(const std::vector<StartedRun>& runs, JobTime time) {
   const auto distance = [time](const StartedRun& started) {
-    return std::chrono::abs(started.run.planned - time);
+    return std::chrono::abs(started.scheduled_time() - time);
   };
-  const auto closest = std::ranges::min_element(runs, {}, distance);
-  return closest == runs.end() ? nullptr : &*closest;
+  const auto closest = std::ranges::min_element(runs.rbegin(), runs.rend(), {}, distance);
+  return closest == runs.rend() ? nullptr : &*closest;
 }
 
 // Whether the job would have started if the nodes had not refused the run.
@@ -46,6 +51,18 @@ void DescribeSameRun(const JobRecord::Run& run, bool may_be_running, Failure& fa
   }
 }
 
+// The caller must not take the run for done, because its holder may be dead (J26).
+void DescribeUnfinishedRun(const JobRecord::Run& run, Failure& failure) {
+  failure.kind = Failure::Kind::kHeld;
+  failure.holder = run.owner;
+  failure.outcome = kOutcomeUnfinished;
+  failure.summary = absl::StrCat("this run has not finished: ", Visible(run.owner),
+                                 " started it at ", FormatUtc(run.began),
+                                 ", and the lock is still held. Try again later, to get its result "
+                                 "or to take it over");
+  failure.votes.clear();
+}
+
 void DescribeLaterRun(const JobRecord::Run& later, bool is_certain, Failure& failure) {
   const std::string later_run =
       absl::StrCat("the later run of ", FormatUtc(later.planned), " by ", Visible(later.owner));
@@ -69,6 +86,16 @@ bool IsRefusal(const absl::Status& result) {
   return std::ranges::contains(votes, Vote::kQuarantined, &NodeVote::vote);
 }
 
+absl::Status ExplainedRefusal::AsStatus(const std::string& job) const {
+  absl::Status status = MakeFailure(job, failure);
+  if (is_run_dead) status.SetPayload(kDeadRunPayloadUrl, absl::Cord());
+  return status;
+}
+
+bool ShowsDeadRun(const absl::Status& refusal) {
+  return refusal.GetPayload(kDeadRunPayloadUrl).has_value();
+}
+
 ExplainedRefusal ExplainRefusal(const Firing& run, Failure refusal, const JobNodes& nodes,
                                 const JobState& state) {
   if (!nodes.has_quorum() || refusal.paused) return {std::move(refusal)};
@@ -81,11 +108,18 @@ ExplainedRefusal ExplainRefusal(const Firing& run, Failure refusal, const JobNod
 
   std::vector<StartedRun> runs = nodes.KnownRuns(state);
   const StartedRun* const closest = ClosestRun(runs, trace.time);
-  if (closest != nullptr && trace.Covers(closest->run.planned)) {
+  if (closest != nullptr && trace.Covers(closest->scheduled_time())) {
     const bool needs_no_lock = run.overlap == Overlap::kAllow || closest->run.overlaps;
     const bool may_be_running = needs_no_lock || nodes.MayBeInProgress(*closest);
+    const bool seems_dead = !closest->run.ended && !may_be_running;
+    const bool is_over = closest->run.ended || seems_dead;
+    const bool awaits_result = run.recoveries > 0 && run.waits_for_result && closest->is_open();
+    if (awaits_result && !(is_taken && is_over)) {
+      DescribeUnfinishedRun(closest->run, refusal);
+      return {std::move(refusal)};
+    }
     if (is_taken) DescribeSameRun(closest->run, may_be_running, refusal);
-    return {std::move(refusal)};
+    return {.failure = std::move(refusal), .is_run_dead = is_taken && seems_dead};
   }
   const bool has_certainly_not_run = nodes.RemembersRunsFrom(trace.time - trace.window);
   if (!is_taken) {
@@ -93,10 +127,11 @@ ExplainedRefusal ExplainRefusal(const Firing& run, Failure refusal, const JobNod
     return {std::move(refusal), WasDue(trace, state) ? std::optional(trace) : std::nullopt};
   }
 
-  std::erase_if(runs, [&](const StartedRun& started) { return started.run.planned < trace.time; });
+  std::erase_if(runs,
+                [&](const StartedRun& started) { return started.scheduled_time() < trace.time; });
   // Without a later run, a cutoff has blocked the time, and the refusal gives its reason.
   if (runs.empty()) return {std::move(refusal)};
-  DescribeLaterRun(ClosestRun(runs, trace.time)->run, has_certainly_not_run, refusal);
+  DescribeLaterRun(ClosestRun(runs, trace.time)->AsPublicRun(), has_certainly_not_run, refusal);
   trace.reason = has_certainly_not_run ? GapReason::kOvertaken : GapReason::kForgotten;
   // A late duplicate of a run that the history has trimmed must not look like a new problem.
   const bool may_be_trimmed = !has_certainly_not_run && runs.size() >= JobState::kMostRunsOrGaps;

@@ -5,6 +5,7 @@
 #define HOLDFAST_JOBS_CORE_REFUSED_RUN_H_
 
 #include <optional>
+#include <string>
 
 #include "absl/status/status.h"
 #include "holdfast/errors.h"
@@ -21,7 +22,15 @@ bool IsRefusal(const absl::Status& result);
 struct ExplainedRefusal {
   Failure failure;                       // For the caller.
   std::optional<RefusedRun> trace = {};  // For the history, unless that has nothing to learn.
+  // Whether this very run has started, and has neither an end nor its lock. A run that has just
+  // ended may look like that for a moment.
+  bool is_run_dead = false;
+
+  absl::Status AsStatus(const std::string& job) const;
 };
+
+// Returns `is_run_dead` of the refusal whose AsStatus() this is.
+bool ShowsDeadRun(const absl::Status& refusal);
 
 // `state` must have been merged with the copies on `nodes`, which were read after the refusal.
 ExplainedRefusal ExplainRefusal(const Firing& run, Failure refusal, const JobNodes& nodes,

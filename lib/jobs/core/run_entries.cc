@@ -14,6 +14,8 @@ namespace {
 constexpr std::size_t kMostRunEntries = 20;
 // A line that gives up runs has this prefix in its `result` field, followed by the reason.
 constexpr std::string_view kGivenUpPrefix = "closed ";
+// The `result` of a cutoff for times that have an outcome in the job record.
+constexpr char kSettledResult[] = "closed";
 // The scheduled time of the line that pauses a job. It is so far in the future that the node
 // refuses all real times.
 constexpr JobTime kPauseLineTime{milliseconds(kFenceCounterBound - 1)};
@@ -63,7 +65,9 @@ StartedRun RunEntry::AsRun() const {
   run.may_repeat = fence_or_pause_version.size() > 1 && fence_or_pause_version.front() == '0';
   const bool lacks_flag = trigger == Trigger::kSchedule && HasTimeOfTimerRun(scheduled_time);
   run.trigger = lacks_flag ? Trigger::kTimer : trigger;
-  return {std::move(run), nonce};
+  StartedRun started = {std::move(run), nonce};
+  started.SetMarkedOwner(owner);
+  return started;
 }
 
 RunEntries RunEntries::Parse(std::string_view text) {
@@ -121,6 +125,34 @@ bool RunEntries::MayBeTrimmed() const {
   return lines_.size() + kRemovableEntries >= kMostRunEntries;
 }
 
+bool RunEntries::AcceptsRecovery(JobTime time, int most_recoveries) const {
+  if (!lines_.empty() && lines_.front().scheduled_time >= time + milliseconds(most_recoveries)) {
+    return false;
+  }
+  bool is_given_up = false;
+  for (const RunEntry& line : lines_) {
+    if (line.scheduled_time < time) break;
+    if (line.is_run_record()) {
+      const StartedRun latest = line.AsRun();
+      return latest.is_open() && latest.scheduled_time() == time;
+    }
+    if (line.result != kSettledResult) is_given_up = true;
+  }
+  return !is_given_up;
+}
+
+void RunEntries::CopyEndsOfMarkedRuns(const JobState& state) {
+  for (RunEntry& line : lines_) {
+    if (!line.is_run_record() || !line.ended.empty()) continue;
+    const auto found = state.runs().find(line.scheduled_time);
+    if (found == state.runs().end()) continue;
+    const StartedRun& known = found->second;
+    if (!known.mark || !known.run.ended || known.nonce != line.nonce) continue;
+    line.ended = absl::StrCat(UnixMs(*known.run.ended));
+    line.result = known.run.outcome;
+  }
+}
+
 // A node that has granted a later run already refuses `time`, but only until that run's host takes
 // the grant back. So the cutoff, which blocks `time` for good, is added even then (J5).
 void RunEntries::AddGapCutoff(JobTime time, GapReason reason, JobTime now) {
@@ -131,7 +163,8 @@ void RunEntries::AddGapCutoff(JobTime time, GapReason reason, JobTime now) {
 }
 
 void RunEntries::AddSettledCutoff(JobTime time, JobTime now) {
-  if (LatestTime() < time) InsertCutoff({.scheduled_time = time, .began = now, .result = "closed"});
+  if (LatestTime() < time)
+    InsertCutoff({.scheduled_time = time, .began = now, .result = kSettledResult});
 }
 
 void RunEntries::AddResumeCutoff(JobTime time, const JobPause& pause) {

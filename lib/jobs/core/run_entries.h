@@ -31,7 +31,8 @@ struct RunEntry {
   std::string ended = {};  // In Unix milliseconds. Empty until the run has ended.
   // How the run ended. In an entry that blocks runs: the reason, such as "paused".
   std::string result = {};
-  std::string owner = {};  // Who has started the run, or has paused or resumed the job.
+  // Who has started the run, with any mark (J26), or who has paused or resumed the job.
+  std::string owner = {};
   Trigger trigger = Trigger::kSchedule;  // As stored. AsRun() also allows for earlier formats.
 
   // Whether this entry records that the node has granted a run. The run need not have started.
@@ -67,6 +68,12 @@ class RunEntries {
   JobTime OldestTime() const;
   // Whether the list is so long that older entries may have been dropped.
   bool MayBeTrimmed() const;
+  // Whether fire.lua would let a recovery of the run for the scheduled `time` pass these entries.
+  bool AcceptsRecovery(JobTime time, int most_recoveries) const;
+
+  // Adds the ends that `state` knows to the marked run records that lack one. A run whose result
+  // has missed its quorum is then not repeated (J26).
+  void CopyEndsOfMarkedRuns(const JobState& state);
 
   // Each of the next three functions adds a cutoff, a line that makes the node refuse all scheduled
   // times up to `time`. It adds none that is needless, or older than all other lines.

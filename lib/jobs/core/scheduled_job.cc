@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
+#include "base/text.h"
 #include "jobs/core/zone_shift.h"
 
 namespace holdfast::core {
@@ -32,6 +33,8 @@ constexpr milliseconds kLongestRetryPause{30'000};
 constexpr milliseconds kShortestLoggedWait{1'000};
 // A run that starts later than this after its due time is reported as catching up on a missed run.
 constexpr milliseconds kCountsAsCatchUpAfter{60'000};
+// Once attempts at a recovery have been refused for this long, it no longer delays later runs.
+constexpr milliseconds kLongestFailingRecovery{3'000};
 // How long a newly added job waits for the schedulers' heartbeats, and how often it checks.
 constexpr milliseconds kLongestWaitForHeartbeats{3'000};
 constexpr milliseconds kHeartbeatsPollInterval{100};
@@ -73,7 +76,10 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   if (is_attempt_in_progress) return {.sync_at = attempt_->began + kAttemptStalledAfter};
   attempt_.reset();
   // Attempts that failed during an outage say nothing about whether the run is still possible.
-  if (!nodes.QuorumAgrees(&JobNode::is_open)) pending_run_.time_failing_with_refusals = {};
+  if (!nodes.QuorumAgrees(&JobNode::is_open)) {
+    pending_run_.time_failing_with_refusals = {};
+    recovery_.time_failing = {};
+  }
   if (!nodes.has_quorum()) return AwaitServers(nodes);
 
   // The current time is capped by the nodes' clocks, because a host whose clock is ahead must not
@@ -306,23 +312,64 @@ ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& node
   LogZoneShift();
   NoteAwaitedTime(time, times);
   const JobTime due_at = time + spec_.delay;
+  const std::optional<InterruptedRun> interrupted =
+      own_runs_.empty() ? FindInterruptedRun(spec_, state_, nodes, time) : std::nullopt;
+  if (interrupted) {
+    // A run whose host has died before it reported the start is still the pending one.
+    const bool is_pending = interrupted->last_start.scheduled_time() == time;
+    const JobTime later_due_at = is_pending ? times.next_time_after(time) + spec_.delay : due_at;
+    if (later_due_at > host_.Now()) return Recover(*interrupted);
+  }
   if (due_at > host_.Now()) {
     reporter_.ForgetLastLine();
     behind_schedule_since_ = kJobNever;
-    return {.sync_at = due_at};
+    const std::optional<milliseconds> watch = TimeUntilDeathShows(spec_, nodes);
+    return {.sync_at = watch ? std::min(due_at, host_.Now() + *watch) : due_at};
   }
-  SetPendingTime(time);
-  if (due_at > now) return PostponeRun("the clocks of the servers have not reached that time");
+  if (due_at > now) {
+    SetPendingTime(time);
+    return PostponeRun("the clocks of the servers have not reached that time");
+  }
   behind_schedule_since_ = std::min(behind_schedule_since_, now);
   std::optional<StartedRun> own_run;
   if (!own_runs_.empty()) own_run = own_runs_.rbegin()->second;
+  const milliseconds time_failing =
+      pending_run_.time == time ? pending_run_.time_failing_with_refusals : milliseconds(0);
   const JobRules rules({state_, nodes, times.next_time_after, time, synced_gap,
-                        behind_schedule_since_, pending_run_.time_failing_with_refusals});
-  if (due_at < no_catch_up_before_) {
-    return ApplyVerdict(
-        rules.GiveUp(no_catch_up_before_ - spec_.delay, GapReasonForScheduleChange()), times);
+                        behind_schedule_since_, time_failing});
+  const JobVerdict verdict =
+      due_at < no_catch_up_before_
+          ? rules.GiveUp(no_catch_up_before_ - spec_.delay, GapReasonForScheduleChange())
+          : rules.Decide(spec_, now, own_run);
+  // The start of the later run would end all recovery.
+  if (verdict.kind == JobVerdict::Kind::kAttempt && interrupted &&
+      MayDelayLaterRuns(*interrupted)) {
+    return Recover(*interrupted);
   }
-  return ApplyVerdict(rules.Decide(spec_, now, own_run), times);
+  SetPendingTime(time);
+  return ApplyVerdict(verdict, times);
+}
+
+bool ScheduledJob::MayDelayLaterRuns(const InterruptedRun& interrupted) const {
+  const bool is_failing = recovery_.nonce == interrupted.last_start.nonce &&
+                          recovery_.time_failing >= kLongestFailingRecovery;
+  return spec_.missed == Missed::kAll && !is_failing;
+}
+
+ScheduledJob::NextStep ScheduledJob::Recover(const InterruptedRun& interrupted) {
+  const StartedRun& last = interrupted.last_start;
+  if (recovery_.nonce != last.nonce) {
+    recovery_ = {.nonce = last.nonce};
+    pending_run_ = {};
+    const std::string how = last.run.ended ? last.run.outcome : "no result, and no lock";
+    reporter_.Log(spec_, absl::StrCat("the run of ", JobTimeText(last.scheduled_time()), " by ",
+                                      Visible(last.run.owner), " was interrupted (", how,
+                                      "), so one host will start it again"));
+  }
+  SetPendingTime(last.scheduled_time());
+  pending_run_.is_recovery = true;
+  return ApplyVerdict({.kind = JobVerdict::Kind::kAttempt,
+                       .is_refused_by_some_node = interrupted.is_refused_by_some_node});
 }
 
 void ScheduledJob::LogZoneShift() {
@@ -566,6 +613,7 @@ void ScheduledJob::BeginAttempt(std::uint64_t id) {
   const milliseconds lock_wait =
       std::clamp(std::max(until_next_run, waited), kShortestLockWait, kLongestLockWait);
   const bool is_catch_up =
+      !pending_run_.is_recovery &&
       due_at < std::max(schedule_effective_from_ - seconds(1), now - kCountsAsCatchUpAfter);
   const JobTimes times = UnsettledTimes(state_, spec_.times());
   attempt_ = {id, now, state_.schedule().since, times.UtcOffsetAt(pending_run_.time)};
@@ -585,7 +633,7 @@ bool ScheduledJob::MayStartRun(std::uint64_t id) {
 void ScheduledJob::OnRunStartedOrEnded(std::uint64_t id, const StartedRun& run) {
   if (IsCurrentAttempt(id)) {
     // A host with other rules for the zone recognizes the run only once its time is settled (J25).
-    if (attempt_->schedule_since == state_.schedule().since) {
+    if (attempt_->schedule_since == state_.schedule().since && run.recovery() == 0) {
       state_.SettleUpTo(run.run.planned, attempt_->utc_offset);
     }
     attempt_.reset();
@@ -596,7 +644,7 @@ void ScheduledJob::OnRunStartedOrEnded(std::uint64_t id, const StartedRun& run) 
     return;
   }
   own_runs_[id] = run;
-  reporter_.NoteOwnRun(run.run.planned);
+  reporter_.NoteOwnRun(run.scheduled_time());
 }
 
 void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start) {
@@ -605,6 +653,11 @@ void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, boo
   const JobTime now = host_.Now();
   if (pending_run_.is_refused_by_some_node && !failed_start) {
     pending_run_.time_failing_with_refusals += now - attempt_->began;
+  }
+  // Without an error, the nodes have refused the run outright, which takes hardly any time.
+  const bool was_refused = pending_run_.is_refused_by_some_node || error.empty();
+  if (pending_run_.is_recovery && was_refused && !failed_start) {
+    recovery_.time_failing += std::max(now - attempt_->began, kShortestLockWait);
   }
   attempt_.reset();
   // A host that cannot start the command pauses longer, so that other hosts get their chance. It

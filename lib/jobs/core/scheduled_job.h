@@ -17,6 +17,7 @@
 #include "jobs/core/job_host.h"
 #include "jobs/core/job_nodes.h"
 #include "jobs/core/job_ownership.h"
+#include "jobs/core/job_recovery.h"
 #include "jobs/core/job_reporter.h"
 #include "jobs/core/job_rules.h"
 #include "jobs/core/job_sharing.h"
@@ -97,7 +98,8 @@ class ScheduledJob {
   void OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start);
 
  private:
-  // The oldest scheduled time without an outcome, and this scheduler's efforts to run it.
+  // The oldest scheduled time without an outcome, or that of a run that is to be recovered, and
+  // this scheduler's efforts to run it.
   struct PendingRun {
     JobTime time{};  // The scheduled time of the run.
     // When this scheduler first found the run due, by its own clock.
@@ -110,6 +112,13 @@ class ScheduledJob {
     // How long attempts have failed while some node was refusing to vote for this scheduled time.
     milliseconds time_failing_with_refusals{0};
     std::string wait_reason = {};  // The last reason why the run had to wait, for the log.
+    bool is_recovery = false;
+  };
+  // The interrupted start that this scheduler has last tried to recover.
+  struct Recovery {
+    std::string nonce = {};
+    // How long the attempts have failed for a cause that a later run might not meet.
+    milliseconds time_failing{0};
   };
   // An attempt to acquire the job's lock and start a run.
   struct Attempt {
@@ -165,6 +174,10 @@ class ScheduledJob {
   // to start, put off or give up the oldest outstanding run. A quorum must have answered. `now` is
   // the host's time, capped at the latest time that the nodes accept.
   NextStep RegisterOrHandleDueRun(const JobNodes& nodes, JobTime now);
+  // Attempts the recovery of an interrupted run, unless it is too early for another attempt (J26).
+  NextStep Recover(const InterruptedRun& interrupted);
+  // Whether the recovery of this run goes before the later runs that are due.
+  bool MayDelayLaterRuns(const InterruptedRun& interrupted) const;
   // Logs that the job record was settled by other rules of the zone, unless that is known (J25).
   void LogZoneShift();
   // Updates `awaited_`. `time` is the pending time, and the first of `times`.
@@ -245,6 +258,7 @@ class ScheduledJob {
   AwaitedTime awaited_;
   milliseconds logged_zone_shift_{0};
   PendingRun pending_run_;  // The oldest run without an outcome, once it is due.
+  Recovery recovery_;
   // When the job fell behind its schedule: some run has been due ever since. kJobNever while no run
   // is due.
   JobTime behind_schedule_since_ = kJobNever;

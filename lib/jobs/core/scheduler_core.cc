@@ -13,6 +13,8 @@ constexpr std::size_t kMostSyncsInProgress = 64;
 // Limits the attempts that have not started their run yet. Each occupies a process or a thread, and
 // most are in vain, because only one host gets each run.
 constexpr std::size_t kMostStartingAttempts = 32;
+// How long an extra run waits for its lock, as `holdfast jobs run` does.
+constexpr milliseconds kLockWaitOfExtraRun{10'000};
 
 // The longest time between two calls of BeginPeriodicSyncBatch(). It also limits how long the
 // scheduler sleeps, because the clock may be set, or the host suspended.
@@ -410,7 +412,7 @@ void SchedulerCore::OnSynced(JobEntry& entry, const JobSyncResult& result) {
   // the next heartbeat due at once (J19).
   if (entry.job.ConflictingUser() != conflicting_user) last_heartbeat_at_ = {};
   if (next.wants_attempt && HasRoomForAttempt()) {
-    BeginAttempt(entry);
+    entry.job.BeginAttempt(AddAttempt(entry, /*is_extra=*/false));
   } else if (next.wants_attempt) {
     next = entry.job.AwaitRoomForAttempt(IsAtMaxRunning());
     if (!entry.has_queued_run) jobs_with_queued_run_.push_back(entry.job.spec().name);
@@ -447,14 +449,25 @@ bool SchedulerCore::HasRoomForAttempt(std::size_t reserved) const {
   return !IsAtMaxRunning(reserved) && starting_attempt_count_ + reserved < kMostStartingAttempts;
 }
 
-void SchedulerCore::BeginAttempt(JobEntry& entry) {
+std::uint64_t SchedulerCore::AddAttempt(JobEntry& entry, bool is_extra) {
   Assert(!is_stopped_, "a stopped scheduler begins no attempt");
   Assert(!entry.is_removed, "a removed job gets no attempt");
   ++last_attempt_id_;
-  attempts_[last_attempt_id_] = {.entry = &entry};
+  attempts_[last_attempt_id_] = {.entry = &entry, .is_extra = is_extra};
   ++entry.attempts_in_progress;
   ++starting_attempt_count_;
-  entry.job.BeginAttempt(last_attempt_id_);
+  return last_attempt_id_;
+}
+
+void SchedulerCore::BeginExtraRun(const std::string& name) {
+  const ReentryCheck check(*this);
+  Assert(MayBeginExtraRun(), "an extra run stays within the limits");
+  if (!HasJob(name)) return;
+  runner_.StartAttempt({.id = AddAttempt(entries_.at(name), /*is_extra=*/true),
+                        .job = name,
+                        .planned = TimeOfTimerRun(host_.Now()),
+                        .wait = kLockWaitOfExtraRun,
+                        .is_extra = true});
 }
 
 SchedulerCore::Attempt& SchedulerCore::AttemptWithId(std::uint64_t attempt_id) {
@@ -464,8 +477,9 @@ SchedulerCore::Attempt& SchedulerCore::AttemptWithId(std::uint64_t attempt_id) {
 
 bool SchedulerCore::MayStartRun(std::uint64_t attempt_id) {
   const ReentryCheck check(*this);
-  JobEntry& entry = *AttemptWithId(attempt_id).entry;
-  return !is_stopped_ && !entry.is_removed && entry.job.MayStartRun(attempt_id);
+  const Attempt& attempt = AttemptWithId(attempt_id);
+  if (is_stopped_ || attempt.entry->is_removed) return false;
+  return attempt.is_extra || attempt.entry->job.MayStartRun(attempt_id);
 }
 
 void SchedulerCore::OnRunStartedOrEnded(std::uint64_t attempt_id, const StartedRun& run) {

@@ -61,6 +61,12 @@ class SchedulerCore {
   void Put(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals = {});
   // Removes a job, if it exists. Its runs in progress continue, and their ends are recorded.
   void Remove(const std::string& name);
+  bool HasJob(const std::string& name) const;
+  // Whether BeginExtraRun() may be called now.
+  bool MayBeginExtraRun() const { return !is_stopped_ && HasRoomForAttempt(); }
+  // Begins an attempt at a run for the present time, which settles no scheduled time (J18). Does
+  // nothing if the scheduler lacks the job.
+  void BeginExtraRun(const std::string& name);
   // Starts no further runs. The ends of the runs in progress are still recorded.
   void Stop();
   // After Stop() and Advance(): whether nothing is in progress or left to record.
@@ -120,10 +126,10 @@ class SchedulerCore {
   struct Attempt {
     JobEntry* entry = nullptr;  // The job.
     bool has_started_run = false;
+    bool is_extra = false;  // Whether BeginExtraRun() has begun it.
   };
   class ReentryCheck;  // Asserts that no callback calls back into the scheduler.
 
-  bool HasJob(const std::string& name) const;
   // Sets when the job's record is next merged with the nodes' copies. kJobNever cancels that.
   void SetSyncTime(JobEntry& entry, JobTime time);
   // Makes a merge of the job's record with the nodes' copies due at once. One that is in progress
@@ -175,8 +181,8 @@ class SchedulerCore {
   bool IsAtMaxRunning(std::size_t reserved = 0) const;
   // Whether another attempt may begin, if room is kept for `reserved` future ones.
   bool HasRoomForAttempt(std::size_t reserved = 0) const;
-  // Counts a new attempt to run the job, and starts it.
-  void BeginAttempt(JobEntry& entry);
+  // Counts a new attempt to run the job, and returns its ID.
+  std::uint64_t AddAttempt(JobEntry& entry, bool is_extra);
   Attempt& AttemptWithId(std::uint64_t attempt_id);
 
   // Checks that the timers and the counts of syncs agree with the jobs.

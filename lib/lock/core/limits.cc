@@ -45,6 +45,16 @@ absl::Status CheckScheduledRun(const Firing& firing) {
   if (firing.catch_up_to && *firing.catch_up_to < firing.instant) {
     return InvalidArgument("catch_up_to is earlier than the instant of the job");
   }
+  RETURN_IF_ERROR(CheckRecoveries(firing.recoveries, firing.overlap));
+  // The recoveries of a run take the milliseconds after its time, which no other run may need.
+  constexpr milliseconds kShortestWindowForRecovery{100};
+  const bool is_whole_second = firing.instant.time_since_epoch().count() % 1'000 == 0;
+  if (firing.recoveries > 0 && !is_whole_second && firing.apart < kShortestWindowForRecovery) {
+    return InvalidArgument(
+        "with `recoveries`, the scheduled time must be a whole second, unless starts that are up "
+        "to 100 ms apart count as the same run",
+        {"Round the scheduled time down to a second, in the same way on all hosts"});
+  }
   return CheckRange("apart", firing.apart, milliseconds(0), std::chrono::hours(24 * 366));
 }
 
@@ -200,6 +210,15 @@ absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl, SettingStyle style
 
 absl::Status CheckPermits(int max_holders, SettingStyle style) {
   return CheckNumber(kMaxHoldersOption.ForStyle(style), max_holders, 1, kMaxPermits);
+}
+
+absl::Status CheckRecoveries(int recoveries, Overlap overlap) {
+  RETURN_IF_ERROR(CheckNumber("recoveries", recoveries, 0, kMaxRecoveries));
+  if (recoveries == 0 || overlap != Overlap::kAllow) return absl::OkStatus();
+  return InvalidArgument(
+      "`recoveries` cannot be used if runs may overlap, because such a run holds no lock, so "
+      "nobody can tell whether it was interrupted",
+      {"Set `overlap` to skip or queue"});
 }
 
 absl::Status CheckMaxHold(const AcquireOptions& options, SettingStyle style) {

@@ -25,6 +25,7 @@ inline constexpr std::size_t kNonceDigits = 32;      // The length of an attempt
 inline constexpr milliseconds kMinTtl = detail::kShortestTtl;
 // A node refuses scheduled times that are this far behind its clock. fire.lua has the same limit.
 inline constexpr milliseconds kMaxScheduledTimeAge = std::chrono::hours(31 * 24);
+inline constexpr int kMaxRecoveries = 10;  // Limits Firing::recoveries.
 
 // The nonce of a lock with `keep_for` begins with these digits, so that anybody who sees the lock
 // or its release token knows that it is kept (K2). The scripts know them too.
@@ -46,6 +47,8 @@ absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl,
 absl::Status CheckPermits(int max_holders, SettingStyle style = SettingStyle::kMembers);
 // Checks `options.max_hold`, the longest time for which a lock is extended automatically.
 absl::Status CheckMaxHold(const AcquireOptions& options, SettingStyle style);
+// Checks the option `recoveries` of a job, as far as it does not depend on the scheduled time.
+absl::Status CheckRecoveries(int recoveries, Overlap overlap);
 // Checks that a job or a permit has only one name.
 absl::Status CheckNameCount(std::size_t names, const AcquireOptions& options, SettingStyle style);
 absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl,

@@ -12,7 +12,7 @@
 namespace holdfast::core {
 
 inline constexpr char kOutcomeOk[] = "ok";
-inline constexpr char kOutcomeStopped[] = "stopped";
+inline constexpr char kOutcomeStopped[] = "stopped";  // fire.lua knows this word too.
 inline constexpr char kOutcomeMaxHold[] = "max hold";
 // ended.lua knows these two words too.
 inline constexpr char kOutcomeLost[] = "lost";
@@ -30,10 +30,16 @@ struct RunEnd {
   bool was_told_to_stop = false;  // Holdfast has asked the work to end, because of a shutdown.
   LossReplaces loss_replaces = LossReplaces::kSuccess;
   bool is_from_c = false;  // The C library and the packages have one word for both kinds of loss.
+  bool is_recoverable = false;  // The job has `recoveries`, so the outcome decides about a repeat.
 };
 
 // Work that reports no result has succeeded.
 inline bool IsSuccess(std::string_view outcome) { return outcome.empty() || outcome == kOutcomeOk; }
+
+// Whether a run with this outcome was cut short, and so may be recovered (J26).
+inline bool IsInterruption(std::string_view outcome) {
+  return outcome == kOutcomeStopped || outcome == kOutcomeLost;
+}
 
 std::string OutcomeOfRun(const RunEnd& end, Loss loss);
 

@@ -1,4 +1,5 @@
--- Adds the end and the outcome of a job's run to its run record. They are for display only.
+-- Adds the end and the outcome of a job's run to its run record. They decide whether a marked run may be recovered
+-- (J26), and are otherwise for display only.
 --
 -- KEYS  the guard and the job's lock, which are not used
 --       the job's entries: lines "scheduled_time:nonce:fence:began:ended:outcome:owner" (fire.lua)

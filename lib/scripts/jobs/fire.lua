@@ -15,12 +15,16 @@
 --                       has never run has missed nothing, so all times up to this one are then blocked instead of run.
 --       any number of nonces: the caller's earlier attempts that did not start the job. Their records are dropped.
 --       optionally 'timer' or 'repeat', if no scheduler has started the run (J18)
+--       optionally 'recover:most:number:time', if an interrupted run may be recovered `most` times (J26). `number` is
+--                       0 for the first start, and `time` is the one under which the run record is stored.
 --       optionally 'run', to accept a time whose run record this node may have lost (J13)
 --
 -- The entries are lines, the latest first:
 --   scheduled_time:nonce:fence:began:ended:outcome:owner
 -- A line with a nonce is a run record. ended.lua fills in `ended` and `outcome`. A leading zero in the fence says that
 -- the job may already have run for this time. One leading zero in `began` stands for 'timer', and two for 'repeat'.
+-- With 'recover', the owner is followed by a mark: a tab and the number. Recovery k of the run for the time T is stored
+-- under the time T + k.
 -- A line without a nonce is a cutoff: it blocks all scheduled times up to its own, and its outcome says why.
 --
 -- Returns the first of these answers that applies. A check never gets GONE, SHUT, EARLY or FORGOT.
@@ -30,6 +34,9 @@
 --   {'FORGOT', time}          The node refuses all scheduled times up to `time`. It may have lost their run records,
 --                             or they are 31 days old.
 --   'FIRED' or 'UNSURE'       The latest run record is already this attempt's, for this time.
+--   {'OPEN', owner, number, time, holds_lock}
+--                             Only with 'recover': this very run has no result yet, or was interrupted. A recovery needs
+--                             at least this number and time. holds_lock is 1 if the run may still be in progress.
 --   {'DONE', owner, outcome}  The entry with this owner and outcome blocks the time.
 --   {'RUNS', owner, began}    Only for a check: the attempt of the latest run record still holds the lock.
 --   'FREE'                    Only for a check: the job may run.
@@ -115,12 +122,17 @@ end
 -- records, which withdraw.lua may not have removed yet. The option 'run' in ARGV is harmlessly collected too.
 local is_withdrawn = {}
 local trigger_flag = ''
+local most_recoveries, recovery, record_time, own_mark = nil, 0, scheduled_time, ''
 for i = FIRST_EARLIER_NONCE, #ARGV do
   local argument = ARGV[i]
   if argument == 'timer' then
     trigger_flag = '0'
   elseif argument == 'repeat' then
     trigger_flag = '00'
+  elseif string.find(argument, '^recover:') then
+    local most, number, time = string.match(argument, '(%d+):(%d+):(%d+)')
+    most_recoveries, recovery, record_time = tonumber(most), tonumber(number), tonumber(time)
+    own_mark = '\t' .. number
   else
     is_withdrawn[argument] = true
   end
@@ -138,14 +150,37 @@ end
 -- attempt's own, the request is a repeat, and succeeds again despite any later cutoff.
 local refusal
 for _, line in ipairs(entries) do
-  local entry_time, entry_nonce, began, outcome, entry_owner =
-    string.match(line, '^(%d+):(%x*):%d*:(%d*):%d*:([^:]*):(.*)$')
+  local entry_time, entry_nonce, began, ended, outcome, entry_owner =
+    string.match(line, '^(%d+):(%x*):%d*:(%d*):(%d*):([^:]*):(.*)$')
   entry_time = tonumber(entry_time) or 0
-  if entry_nonce == nonce and entry_time == scheduled_time then
+  if entry_nonce == nonce and entry_time == record_time then
     return success_answer
   end
 
   local is_cutoff = entry_nonce == CUTOFF_NONCE
+  local unmarked_owner, mark = string.match(entry_owner or '', '^(.*)\t(%d+)$')
+  local is_marked = mark and not is_cutoff
+  if is_marked then
+    entry_owner = unmarked_owner
+  end
+
+  -- A marked run is open until it has a result, and may then be started again (J26).
+  local is_open = is_marked and (ended == '' or outcome == 'stopped' or outcome == 'lost')
+  if is_open and most_recoveries and math.abs(entry_time - mark - scheduled_time) < window_ms then
+    -- Each recovery takes one of the milliseconds after the run's time, so any entry beyond these ends the run.
+    local next_time = string.match(entries[1], '^%d+') + 1
+    local next_recovery = next_time - (entry_time - mark)
+    local holds_lock = entry_nonce == holder_nonce and ended == ''
+    if next_recovery > most_recoveries and not holds_lock then
+      return refusal or {'DONE', entry_owner, outcome}
+    end
+    if is_check or recovery < next_recovery or record_time < next_time then
+      return {'OPEN', entry_owner, next_recovery, next_time, holds_lock and 1 or 0}
+    end
+    refusal = nil
+    break
+  end
+
   -- A run record also blocks the window_ms after its time, whereas a cutoff only blocks times up to its own. But
   -- clients write a cutoff with the outcome 'closed' in place of a lost run record. If this run may be a repeat, that
   -- cutoff blocks as the record would have (J13).
@@ -154,9 +189,14 @@ for _, line in ipairs(entries) do
   if has_window then
     first_free_time = entry_time + window_ms
   end
+  local is_too_early = scheduled_time < first_free_time
+  -- On a node that has missed the earlier starts, a 'closed' cutoff stands for them, and lets a recovery pass.
+  if is_cutoff and outcome == 'closed' and recovery > 0 then
+    is_too_early = record_time <= entry_time
+  end
 
   if not refusal then
-    if scheduled_time < first_free_time then
+    if is_too_early then
       refusal = {'DONE', entry_owner, outcome}
     elseif is_check and entry_nonce == holder_nonce then
       refusal = {'RUNS', entry_owner, tonumber(began)}
@@ -176,7 +216,7 @@ end
 -- Step 4: write the new entry.
 local new_entry, answer
 -- A job without entries has missed no runs, unless this node may have lost the entries.
-local is_new_job = #entries == 0 and not is_forgotten
+local is_new_job = #entries == 0 and not is_forgotten and recovery == 0
 if is_new_job and catch_up_to ~= '0' then
   new_entry = string.format('%s:::%.0f::new:%s', catch_up_to, now, owner)
   answer = {'DONE', owner, 'new'}
@@ -184,7 +224,7 @@ else
   if may_be_repeat then
     fence = '0' .. fence
   end
-  new_entry = string.format('%.0f:%s:%s:%s%.0f:::%s', scheduled_time, nonce, fence, trigger_flag, now, owner)
+  new_entry = string.format('%.0f:%s:%s:%s%.0f:::%s%s', record_time, nonce, fence, trigger_flag, now, owner, own_mark)
   answer = success_answer
 end
 local MAX_ENTRIES = 20

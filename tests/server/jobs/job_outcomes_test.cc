@@ -241,8 +241,9 @@ TEST_F(JobOutcomesTest, ServersThatDenyGetKeepTheRecord) {
 
 TEST_F(JobOutcomesTest, ARunThatItsHostReportsSurvivesAnEarlierReset) {
   for (const auto& node : nodes_) node->Command({"SET", "holdfast:job:lock:job", "reset:1:5"});
-  const JobRecord::Run run = {.planned = last_, .began = last_, .ended = last_, .outcome = "ok"};
-  detail::JobCalls::SyncJob(detail::ClientAccess::Async(client_), "job", run, "ab",
+  const core::StartedRun run = {{.planned = last_, .began = last_, .ended = last_, .outcome = "ok"},
+                                "ab"};
+  detail::JobCalls::SyncJob(detail::ClientAccess::Async(client_), "job", &run,
                             [](const absl::Status&) {});
   EXPECT_TRUE(Eventually([&] { return Record("job").last_success == last_; }));
 }

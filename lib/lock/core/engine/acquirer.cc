@@ -132,6 +132,8 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.retry = {};
   call.sharing_progress = {};
   call.run_check_progress.recorded_nonces.clear();
+  call.run_check_progress.start = {};
+  call.run_check_progress.has_extended_wait = false;
   call.keeping.unreleased.clear();
   call.survival = {};
   if (call_id != 0) cancellable_[call_id] = &call;
@@ -233,7 +235,7 @@ void Acquirer::Decide(Round& round, TimePoint now) {
   const auto on_votes = RulesOf(call.stage).on_votes;
   if (!is_check && on_votes == nullptr) return;
   const NextAction next =
-      is_check ? run_records_.DecideRunCheck(call) : (this->*on_votes)(call, now);
+      is_check ? run_records_.DecideRunCheck(call, now) : (this->*on_votes)(call, now);
   if (next.step == NextAction::Step::kRefuseJob) {
     AbortCall(call, run_records_.RefusalOf(round), now);
   } else {
@@ -290,9 +292,14 @@ NextAction Acquirer::DecideOwnerRound(Acquisition& call, TimePoint) {
   return NextAction::FailChangeOfNewLock(votes, "too few servers stored its owner");
 }
 
-NextAction Acquirer::DecideRunRecord(Acquisition& call, TimePoint) {
+NextAction Acquirer::DecideRunRecord(Acquisition& call, TimePoint now) {
   const NodeSet unusable = nodes_.RefusingNodes({.replica_role = true, .bad_certificate = true});
-  return RunRecords::DecideRunRecord(*call.round, unusable, nodes_.WallTime());
+  const NextAction next = RunRecords::DecideRunRecord(*call.round, unusable, nodes_.WallTime());
+  const bool may_retry = next.step == NextAction::Step::kFail && !next.is_final;
+  if (may_retry && run_records_.SwitchToRecovery(call, now)) {
+    return {.step = NextAction::Step::kRepeat, .start_at = now};
+  }
+  return next;
 }
 
 NextAction Acquirer::DecideKeepRound(Acquisition& call, TimePoint now) {

@@ -34,9 +34,12 @@ constexpr std::size_t kSlotGrantField = 1;     // In a SLOT reply: the permit th
 constexpr std::size_t kPermitLimitField = 1;   // In a LIMIT reply: the number of permits.
 // In a FORGOT reply: the scheduled time up to which the node may have forgotten a job's runs.
 constexpr std::size_t kForgotUpToField = 1;
-constexpr std::size_t kRunOwnerField = 1;    // In a DONE or RUNS reply: who started the run.
+constexpr std::size_t kRunOwnerField = 1;    // In a DONE, RUNS or OPEN reply: who started the run.
 constexpr std::size_t kRunOutcomeField = 2;  // In a DONE reply: how the run ended.
 constexpr std::size_t kRunStartField = 2;    // In a RUNS reply: when the current run began.
+
+// The indexes of the further fields in an OPEN reply.
+enum OpenField : std::uint8_t { kOpenNextRecovery = 2, kOpenNextTime, kOpenHoldsLock };
 
 // The indexes of the fields in a BUSY reply. A script may omit the fields after kBusyLockNumber,
 // which then read as 0.
@@ -181,6 +184,14 @@ Answer ParseRun(const Round&, ReplyView reply) {
                               .owner = reply.at(kRunOwnerField).text(),
                               .detail = std::string(how_ended),
                               .refusal = ParseRunRefusal(how_ended)};
+  }
+  if (word == "OPEN") {
+    const bool holds_lock = reply.at(kOpenHoldsLock).integer() == 1;
+    return answer::EarlierRun{
+        .state = holds_lock ? State::kInProgress : State::kInterrupted,
+        .owner = reply.at(kRunOwnerField).text(),
+        .next_start = {.recovery = ParseCount(reply.at(kOpenNextRecovery)),
+                       .recorded_time = ParseUnixMs(reply.at(kOpenNextTime))}};
   }
   if (word == "RUNS") {
     const Firing::Time since = ParseUnixMs(reply.at(kRunStartField));

@@ -54,9 +54,11 @@ struct Extended {
   Revocation revocation = Revocation::kNone;
 };
 // The node has executed a release, removed a queue entry, or stored a job's outcome. These requests
-// are repeated until each node confirms them. Only a release sets the members.
+// are repeated until each node confirms them. Only a release sets all members.
 struct Confirmation {
-  bool had_lock;  // Whether the node had the lock for this holder when the release arrived.
+  // Whether the node had the lock for this holder when the release arrived, or has stored the
+  // outcome in this holder's run record.
+  bool had_lock;
   // The node has kept the lock because others wait, and needs a release that can hand it over.
   bool needs_handover = false;
   // If the node has handed the lock to a waiter of this client: the notification of that grant.
@@ -66,10 +68,12 @@ struct Confirmation {
 // The node knows of an earlier run of the job, or cannot rule one out.
 struct EarlierRun {
   enum class State {
-    kDone,       // The scheduled time has a run or another outcome; `refusal` says which.
-    kRunning,    // The previous run is still in progress.
-    kForgotten,  // The node may have lost the record of this run, and refuses it.
-    kUnsure,     // Like kForgotten, but the node accepts the run, as the caller has asked.
+    kDone,         // The scheduled time has a run or another outcome; `refusal` says which.
+    kRunning,      // The previous run is still in progress.
+    kForgotten,    // The node may have lost the record of this run, and refuses it.
+    kUnsure,       // Like kForgotten, but the node accepts the run, as the caller has asked.
+    kInProgress,   // This very run has started, may be recovered, and still holds the lock (J26).
+    kInterrupted,  // The same, but the run has been stopped, or no longer holds the lock.
   };
 
   State state;
@@ -78,6 +82,7 @@ struct EarlierRun {
   // Why the node refuses the run, if `state` is kDone.
   RunRefusal refusal = RunRefusal::kAlreadyRun;
   Firing::Time refused_up_to = {};  // For kForgotten: the latest scheduled time that is refused.
+  RunStart next_start = {};  // For kInProgress and kInterrupted: what a recovery needs at least.
 };
 // What would preserve a kept lock if the node's server crashed. survival.lua explains the members.
 // All but the policy are 0 or empty if the server hides its replicas.
@@ -114,6 +119,10 @@ Answer ParseResize(const Round& round, ReplyView reply);
 Answer ParseExtend(const Round& round, ReplyView reply);
 Answer ParseSafeguards(const Round& round, ReplyView reply);
 Answer ParseRelease(const Round& round, ReplyView reply);
+// For the outcome of a job's run. Any reply confirms it, but not every node has the run's record.
+inline Answer ParseRunEnd(const Round&, ReplyView reply) {
+  return answer::Confirmation{.had_lock = reply.text() == "NOTED"};
+}
 // For a request that needs confirmation but deletes no lock: any reply confirms it.
 inline Answer ParseConfirmation(const Round&, ReplyView) {
   return answer::Confirmation{.had_lock = false};

@@ -456,6 +456,11 @@ void WriteCheckOrRecordRun(RoundsInCall rounds, const Recipient& to, ScriptCall&
   for (const std::string& nonce : lease.job->earlier_nonces) call.Argument(nonce);
   if (run.trigger == Trigger::kTimer) call.Argument(kTimerRun);
   if (run.trigger == Trigger::kRepeat) call.Argument(kRepeatRun);
+  if (lease.job->is_recoverable()) {
+    const RunStart& start = lease.job->start;
+    call.Argument(absl::StrCat("recover:", run.recoveries, ":", start.recovery, ":",
+                               start.recorded_time.time_since_epoch().count()));
+  }
   if (run.unknown == Unknown::kRun) call.Argument(kRunIfUnknown);
 }
 

@@ -49,8 +49,8 @@ class Releases {
   void CorrectOutcome(Round& release, absl::Status loss, TimePoint now);
   // Calls back once a quorum has stored the outcome of a job's run, or no answer is pending.
   // Reports success even without a quorum: the run holds no lock that could stay taken, and the
-  // request is repeated in the background.
-  void CompleteIfOutcomeStored(Round& round);
+  // request is repeated in the background. If the release was deferred, starts it instead.
+  void CompleteIfOutcomeStored(Round& round, TimePoint now);
   // Sets the arguments with which a release hands the lock to the next waiter. All nodes get the
   // same ones, so they agree on the next fencing token, and on when to pause for pollers.
   void PlanHandOver(Round& release, TimePoint now);

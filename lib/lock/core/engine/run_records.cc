@@ -14,6 +14,9 @@ namespace {
 // valid for this long: in effect for ever.
 constexpr milliseconds kUnlimitedRunValidity = std::chrono::hours(24 * 365 * 100);
 
+// A call that waits for a dead holder's lock waits this much longer than the lock's TTL.
+constexpr milliseconds kTimeToTakeOver{1'000};
+
 // Returns why a job must not run. `who` has run, paused or resumed it.
 std::string RefusalText(RunRefusal refusal, const std::string& who) {
   if (refusal == RunRefusal::kPaused) return "the job is paused by " + who;
@@ -60,8 +63,14 @@ const char* WhyTimeIsRefused(const Firing& run, Firing::Time wall_time) {
 void RunRecords::StartRunCheck(Acquisition& call, TimePoint now) {
   EndRunCheck(call);
   Lease& lease = call.round->lease();
-  lease.job = std::make_unique<LeaseJob>(
-      LeaseJob{*call.options->firing, call.run_check_progress.recorded_nonces});
+  const Firing& run = *call.options->firing;
+  RunStart& start = call.run_check_progress.start;
+  if (start.recovery == 0) start.recorded_time = run.instant;
+  lease.job =
+      std::make_unique<LeaseJob>(LeaseJob{.scheduled_run = run,
+                                          .earlier_nonces = call.run_check_progress.recorded_nonces,
+                                          .start = start,
+                                          .end = {.is_recoverable = run.recoveries > 0}});
   call.run_check_progress.round = &rounds_.New(RequestKind::kCheckRun, lease, call.deadline);
   call.run_check_progress.round->acquisition = &call;
   rounds_.Start(*call.run_check_progress.round, now);
@@ -69,8 +78,14 @@ void RunRecords::StartRunCheck(Acquisition& call, TimePoint now) {
 
 // An earlier run counts only if a quorum has recorded it. Records on fewer nodes may belong to a
 // failed attempt, which removes them again.
-NextAction RunRecords::DecideRunCheck(Acquisition& call) {
+NextAction RunRecords::DecideRunCheck(Acquisition& call, TimePoint now) {
   const Round& round = *call.run_check_progress.round;
+  const AcquireOptions& options = *call.options;
+  const bool awaits_result =
+      round.job.next_start && options.wait.count() > 0 && options.firing->waits_for_result;
+  if (awaits_result && !std::exchange(call.run_check_progress.has_extended_wait, true)) {
+    call.deadline = std::max(call.deadline, now + options.ttl + kTimeToTakeOver);
+  }
   const int running = round.job.running.count();
   const int done = round.votes.count(Vote::kHeld) - running;
   if (std::max(running, done) >= context_.quorum()) return {NextAction::Step::kRefuseJob};
@@ -128,6 +143,17 @@ NextAction RunRecords::DecideRunRecord(const Round& round, NodeSet unusable,
   return NextAction::Fail(Failure::Kind::kUndecided, "the start of the job could not be recorded");
 }
 
+// The client chooses the number for all nodes. If each node counted for itself, those that have
+// missed a start would allow too many.
+bool RunRecords::SwitchToRecovery(Acquisition& call, TimePoint now) {
+  const std::optional<RunStart>& needed = call.round->job.next_start;
+  if (!needed || needed->recovery > call.options->firing->recoveries) return false;
+  if (!call.run_check_progress.start.RaiseTo(*needed)) return false;
+  // The attempt has not failed through any fault, so even a call that does not wait gets another.
+  call.deadline = std::max(call.deadline, context_.Deadline(now));
+  return true;
+}
+
 Failure RunRecords::RefusalOf(const Round& round) const {
   const bool is_running = round.job.running.count() >= context_.quorum();
   Failure failure = FailureOf(round.votes, context_.options.admission.nodes);
@@ -174,6 +200,18 @@ void RunRecords::CastEarlierRunVote(Round& round, int node, const answer::Earlie
                          FormatUtc(run.refused_up_to));
     return;
   }
+  const bool leaves_run_to_holder =
+      run.state == State::kInProgress && !round.lease().job->scheduled_run.waits_for_result;
+  const bool is_open = run.state == State::kInProgress || run.state == State::kInterrupted;
+  if (is_open && !leaves_run_to_holder) {
+    if (!round.job.next_start) round.job.next_start.emplace();
+    round.job.next_start->RaiseTo(run.next_start);
+    // In the check, it is up to the lock whether the attempt goes on.
+    const bool is_check = round.kind() == RequestKind::kCheckRun;
+    round.votes.Cast(node, is_check ? Vote::kGranted : Vote::kAbsent,
+                     is_check ? "" : "it has an interrupted start of this run");
+    return;
+  }
   if (run.state == State::kRunning) {
     // Only Overlap::kSkip gives up a run because the previous one is in progress.
     if (round.lease().job->scheduled_run.overlap != Overlap::kSkip) {
@@ -197,7 +235,9 @@ void RunRecords::WithdrawRunAtRelease(LeaseId id) {
 
 void RunRecords::SetRunEnd(LeaseId id, RunEnd end) {
   const Lease* const lease = leases_.FindById(id);
-  if (lease != nullptr && lease->job != nullptr) lease->job->end = std::move(end);
+  if (lease == nullptr || lease->job == nullptr) return;
+  end.is_recoverable = lease->job->is_recoverable();
+  lease->job->end = std::move(end);
 }
 
 }  // namespace holdfast::core

@@ -1,7 +1,7 @@
 // RunRecords: makes sure that only one host starts a scheduled run of a job
 // (docs/internals/jobs.md). After an attempt has got the job's lock, it must write a run record on
 // a quorum. A run record is a node's vote for that attempt, and each node votes only once for a
-// scheduled time.
+// scheduled time, or once for each recovery of an interrupted run.
 // Owns: each acquisition's RunCheckProgress, each lease's LeaseJob, each round's JobVotes.
 // Calls: Releases, Leases, Rounds.
 // Invariant: the release of an attempt withdraws its run records, unless the job was started.
@@ -22,7 +22,8 @@ class RunRecords {
   // attempt, so that a late caller is refused after one round trip.
   void StartRunCheck(Acquisition& call, TimePoint now);
   // Returns kRefuseJob if a quorum says that the run is done or the previous one still in progress.
-  NextAction DecideRunCheck(Acquisition& call);
+  // If this very run has no result yet, lets the call wait until a dead holder's lock has expired.
+  NextAction DecideRunCheck(Acquisition& call, TimePoint now);
   // Ends the round of StartRunCheck(), if it is still active.
   void EndRunCheck(Acquisition& call);
   // Returns the round that writes the run records, once the lock is granted. The caller starts it.
@@ -31,6 +32,9 @@ class RunRecords {
   // The `unusable` nodes never vote for this client, for example because its filter excludes them.
   // `wall_time` only chooses the message.
   static NextAction DecideRunRecord(const Round& round, NodeSet unusable, Firing::Time wall_time);
+  // For a call whose run record has failed. If a node has an interrupted start of this very run,
+  // makes the next attempt ask for its recovery, and returns true (J26).
+  bool SwitchToRecovery(Acquisition& call, TimePoint now);
   // Returns why the job must not run, after NextAction::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
   // Called when the caller gets the job's lock, so the run records must stay. Releases the lock at

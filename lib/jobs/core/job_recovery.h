@@ -1,0 +1,31 @@
+// Finds the interrupted run of a job that a scheduler should start again (J26 in
+// docs/internals/jobs.md). The scheduler then makes an ordinary attempt for that run's scheduled
+// time, in which the nodes decide whether it may be recovered.
+#ifndef HOLDFAST_JOBS_CORE_JOB_RECOVERY_H_
+#define HOLDFAST_JOBS_CORE_JOB_RECOVERY_H_
+
+#include <optional>
+
+#include "jobs/core/job_nodes.h"
+#include "jobs/core/job_rules.h"
+#include "jobs/core/job_state.h"
+
+namespace holdfast::core {
+
+struct InterruptedRun {
+  StartedRun last_start;
+  bool is_refused_by_some_node = false;  // Whether a node that can vote would refuse its recovery.
+};
+
+// Returns the job's latest run if it is open, its lock is free, and a quorum would accept its
+// recovery. `pending_time` is the first scheduled time without an outcome.
+std::optional<InterruptedRun> FindInterruptedRun(const JobSpec& spec, const JobState& state,
+                                                 const JobNodes& nodes, JobTime pending_time);
+
+// Returns after how long the job's lock will have expired if its holder has died. Returns nullopt
+// if the job has no `recoveries`, or no node has a lock that expires.
+std::optional<milliseconds> TimeUntilDeathShows(const JobSpec& spec, const JobNodes& nodes);
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_JOBS_CORE_JOB_RECOVERY_H_

@@ -55,6 +55,7 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
     // Fires when the stopping scheduler has waited for SchedulerOptions::patience. It asks the
     // job's function to return.
     std::stop_token patience_over;
+    std::function<void()> on_started;  // Called once the scheduler knows that the run has started.
     // Called when the attempt is over. SchedulerCore::OnAttemptOver() describes the arguments.
     std::function<void(const std::string& error, bool failed_start)> on_over;
   };
@@ -217,6 +218,7 @@ void InProcessRun::CallOnWorker() {
     // A run whose start is reported can no longer be withdrawn (J2).
     asio::post(strand(), [self = shared_from_this(), started = started_run_] {
       self->context_.scheduler.OnRunStartedOrEnded(self->attempt_.id, started);
+      self->context_.on_started();
     });
   }
   run_.emplace(event_.planned, *held_, stop_function_->token(), started_run_.run.retries + 1);
@@ -407,7 +409,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
     };
     const auto run = std::make_shared<InProcessRun>(
         InProcessRun::Context{setup_, *scheduler_, stop_.token(), patience_over_.get_token(),
-                              std::move(on_over)},
+                              [this] { BeginRequestedRuns(); }, std::move(on_over)},
         attempt);
     runs_[attempt.id] = run;
     // Begin() is posted, because it may call the scheduler, which a runner must not do.

@@ -55,10 +55,11 @@ void SanitizeField(std::string& text, std::string_view separators = "\n",
 }
 
 // Orders two copies of one run. A merge keeps the higher one, and so prefers a copy with an end.
+// The mark goes before the owner, because format 8 may cut it off a long owner, and leave the tab.
 auto RankOfRun(const StartedRun& started) {
   const JobRecord::Run& run = started.run;
   return std::tie(run.ended, run.began, run.overlaps, run.fence, started.nonce, run.outcome,
-                  run.owner, started.mark);
+                  started.mark, run.owner);
 }
 
 // Reads the fields of one line of a job record, from left to right.
@@ -137,7 +138,8 @@ JobRecord::Run StartedRun::AsPublicRun() const {
   JobRecord::Run shown = run;
   shown.planned = scheduled_time();
   shown.recovery = recovery();
-  if (recovery() > 0 && !HasTimeOfTimerRun(shown.planned)) shown.trigger = Trigger::kSchedule;
+  const bool only_seems_timed = recovery() > 0 && !HasTimeOfTimerRun(shown.planned);
+  if (only_seems_timed && run.trigger == Trigger::kTimer) shown.trigger = Trigger::kSchedule;
   return shown;
 }
 

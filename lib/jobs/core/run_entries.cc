@@ -163,8 +163,8 @@ void RunEntries::AddGapCutoff(JobTime time, GapReason reason, JobTime now) {
 }
 
 void RunEntries::AddSettledCutoff(JobTime time, JobTime now) {
-  if (LatestTime() < time)
-    InsertCutoff({.scheduled_time = time, .began = now, .result = kSettledResult});
+  if (LatestTime() >= time) return;
+  InsertCutoff({.scheduled_time = time, .began = now, .result = kSettledResult});
 }
 
 void RunEntries::AddResumeCutoff(JobTime time, const JobPause& pause) {

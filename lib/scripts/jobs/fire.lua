@@ -187,7 +187,8 @@ for _, line in ipairs(entries) do
   local has_window = not is_cutoff or (may_be_repeat and outcome == 'closed')
   local first_free_time = entry_time + 1
   if has_window then
-    first_free_time = entry_time + window_ms
+    local run_time = entry_time - (is_marked and mark or 0)
+    first_free_time = math.max(first_free_time, run_time + window_ms)
   end
   local is_too_early = scheduled_time < first_free_time
   -- On a node that has missed the earlier starts, a 'closed' cutoff stands for them, and lets a recovery pass.

@@ -11,7 +11,7 @@
 namespace holdfast::core {
 namespace {
 
-// How often a call that has given its kept lock back looks whether the release is confirmed.
+// How often a call that waits for one of this client's own releases looks at its progress.
 constexpr milliseconds kReleasePollInterval{5};
 
 Failure CancelledFailure(const char* summary = kClosedByUser) {
@@ -154,6 +154,11 @@ void Acquirer::SetStage(Acquisition& call, Stage stage, Round* round) {
 }
 
 void Acquirer::StartCheckOrAttempt(Acquisition& call, TimePoint now) {
+  // An attempt must not be refused because of a lock that its client has given up (rule 16).
+  if (releases_.IsReleaseDeferred(call.names) && now + kReleasePollInterval < call.deadline) {
+    context_.SetTimer(Timer::kAcquisition, call.number, now + kReleasePollInterval);
+    return;
+  }
   call.survival.is_confirmed = false;
   if (call.survival.may_attempt || !survival_check_.IsDue(call)) {
     StartAttempt(call, now);

@@ -1,10 +1,14 @@
 // Releases: deletes the keys of held locks and of failed attempts, and records the outcomes of jobs
 // (docs/internals/locks.md, rules 4 and 7).
-// Owns: no state. Rounds repeats these requests until each node confirms them.
+// Owns: the list of deferred releases. Rounds repeats these requests until each node confirms them.
 // Calls: Extensions, Leases, Rounds, NodeTable.
 // Invariant: a lease has ended before its release is sent, unless its job runs on without the lock.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_RELEASES_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_RELEASES_H_
+
+#include <span>
+#include <string>
+#include <vector>
 
 #include "lock/core/engine/extensions.h"
 
@@ -28,6 +32,9 @@ class Releases {
   void Finish(LeaseId id, StatusDone done, TimePoint now);
   // Gives up the lock without releasing it, so its keys are left to expire.
   void Forget(LeaseId id, TimePoint now);
+
+  // Whether the release of one of these locks waits for the nodes to store its job's outcome (J26).
+  bool IsReleaseDeferred(std::span<const std::string> names) const;
 
   // Ends the failed attempt that `round` belongs to, and releases its keys.
   void UndoAttempt(Round& round, TimePoint now);
@@ -61,6 +68,7 @@ class Releases {
   Rounds& rounds_;
   Leases& leases_;
   Extensions& extensions_;
+  std::vector<const Lease*> deferred_;  // Each has an active round that stores its outcome.
 };
 
 }  // namespace holdfast::core

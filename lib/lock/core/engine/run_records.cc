@@ -47,6 +47,18 @@ int MostInformativeNode(const Round& round, NodeSet nodes) {
   return best;
 }
 
+// Returns the nodes that refuse this attempt, but might accept a recovery that another node calls
+// for, or may yet call for. They have missed the run's start, and have only a cutoff for it (J26).
+NodeSet RefusalsThatRecoveryMayLift(const Round& round) {
+  NodeSet nodes;
+  const bool may_be_open = round.job.next_start || round.votes.count(Vote::kPending) > 0;
+  if (!round.lease().job->is_recoverable() || !may_be_open) return nodes;
+  for (const int node : round.votes.nodes_with(Vote::kHeld)) {
+    if (round.job.refusals[node] == RunRefusal::kClosed) nodes.set(node);
+  }
+  return nodes;
+}
+
 // The nodes give one answer for both causes. With Unknown::kRun, only the age can be the cause.
 const char* WhyTimeIsRefused(const Firing& run, Firing::Time wall_time) {
   if (run.unknown == Unknown::kRun || run.instant <= wall_time - kMaxScheduledTimeAge) {
@@ -87,7 +99,8 @@ NextAction RunRecords::DecideRunCheck(Acquisition& call, TimePoint now) {
     call.deadline = std::max(call.deadline, now + options.ttl + kTimeToTakeOver);
   }
   const int running = round.job.running.count();
-  const int done = round.votes.count(Vote::kHeld) - running;
+  const int done =
+      round.votes.count(Vote::kHeld) - running - RefusalsThatRecoveryMayLift(round).count();
   if (std::max(running, done) >= context_.quorum()) return {NextAction::Step::kRefuseJob};
   if (round.votes.count(Vote::kPending) == 0) EndRunCheck(call);
   return {};
@@ -116,7 +129,9 @@ NextAction RunRecords::DecideRunRecord(const Round& round, NodeSet unusable,
   const Votes& votes = round.votes;
   if (votes.verdict() == Verdict::kUndecided) return {};
   if (votes.verdict() == Verdict::kWon) return {NextAction::Step::kProceed};
-  if (votes.count(Vote::kHeld) >= votes.quorum()) return {NextAction::Step::kRefuseJob};
+  const int doubtful = RefusalsThatRecoveryMayLift(round).count();
+  if (votes.count(Vote::kHeld) - doubtful >= votes.quorum()) return {NextAction::Step::kRefuseJob};
+  if (doubtful > 0 && !round.job.next_start) return {};
   // The attempt has failed. The failure is final if no quorum is left without the nodes that have
   // lost their run records. Wait while the pending answers could still show that. Do not wait if a
   // node says that the run is not due yet (kLate), since it will accept a later attempt.
@@ -151,6 +166,8 @@ bool RunRecords::SwitchToRecovery(Acquisition& call, TimePoint now) {
   if (!call.run_check_progress.start.RaiseTo(*needed)) return false;
   // The attempt has not failed through any fault, so even a call that does not wait gets another.
   call.deadline = std::max(call.deadline, context_.Deadline(now));
+  // The next attempt overtakes this one's withdrawal on a node that must load the script (rule 16).
+  call.round->lease().on_nodes.has_overtaken_release = true;
   return true;
 }
 

@@ -342,6 +342,10 @@ int holdfast_slot(holdfast_client* client, holdfast_lock lock) {
   return c::ReadLock<int>(client, lock, [](const holdfast::Lock& held) { return held.slot(); });
 }
 
+int holdfast_recovery(holdfast_client* client, holdfast_lock lock) {
+  return c::ReadLock<int>(client, lock, [](const holdfast::Lock& held) { return held.recovery(); });
+}
+
 int holdfast_confirm(holdfast_client* client, holdfast_lock lock, holdfast_queue* queue) {
   bool is_held = false;
   c::CallClientQuietly(client, [&](c::NativeClient& native) {

@@ -42,9 +42,10 @@ function toNames(word) {
   return count ? [letter.repeat(count)] : word.split(',');
 }
 
-const stateOf = ({ fence, slot, held, validFor }) => ({
+const stateOf = ({ fence, slot, recovery, held, validFor }) => ({
   fence,
   slot: slot || null,
+  recovery,
   held,
   validFor,
 });
@@ -107,6 +108,7 @@ class Scenario {
     release: (handle) => handle.release(),
     finish: (handle) => handle.endBlock(),
     fail: (handle) => handle.endBlock(new Failure()),
+    stop: (handle) => handle.endBlock(AbortSignal.abort().reason),
     extend: ({ lock }, [ttl]) => lock.extend(Number(ttl)),
     detach(handle) {
       handle.token = handle.lock.detach();

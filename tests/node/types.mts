@@ -27,6 +27,8 @@ export const holder: string | undefined = new HeldError().holder;
 const result = await locks.runOnce('a', { at: new Date() }, () => 'text');
 export const text: string = result.ran ? result.value : result.reason.message;
 export const outcome: string | undefined = result.ran ? undefined : result.reason.outcome;
+await locks.runOnce('a', { at: 0, recoveries: 3 }, (lock): number => lock.recovery);
+export const unfinished: boolean = new HeldError().outcome === 'unfinished';
 export const metrics: string = joinMetrics(locks.metrics({ client: 'a' }), '');
 export const double: Client = { ...({} as { [K in keyof Client]: Client[K] }) };
 export const fake: Lock | null = await new FakeServers().open().tryAcquire('a');
@@ -48,6 +50,8 @@ export const attach: Client['attach'] = async () => attached;
 await locks.acquire('a', { detachOnFailure: true });
 // @ts-expect-error Only a new lock gets a kept time.
 await locks.attach('a', 'token', { keepFor: 60_000 });
+// @ts-expect-error Only a job has recoveries.
+await locks.acquire('a', { recoveries: 1 });
 // @ts-expect-error The option is misspelt.
 await locks.acquire('a', { wiat: 1 });
 // @ts-expect-error A job needs a time or a period.

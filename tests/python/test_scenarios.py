@@ -71,6 +71,7 @@ def state_of(lock):
         "lock": lock,
         "fence": lock.fence,
         "slot": lock.slot,
+        "recovery": lock.recovery,
         "held": lock.held,
         "validFor": to_ms(lock.remaining),
     }
@@ -120,6 +121,11 @@ class Verbs:
         with suppress(Failure):
             async with handle["lock"]:
                 raise Failure
+
+    async def stop(self, handle):
+        with suppress(asyncio.CancelledError):
+            async with handle["lock"]:
+                raise asyncio.CancelledError
 
     async def extend(self, handle, ttl):
         await handle["lock"].extend_async(int(ttl) / 1000)

@@ -13,7 +13,7 @@ import { type OptionName, checkBody, checkNames, checkOptions, checkText, demand
 import { type Lock, LockImpl } from './lock';
 import { LockState } from './lock-state';
 import { formatLabels } from './metrics';
-import { orThrow, toError } from './native';
+import { UNFINISHED, orThrow, toError } from './native';
 import { refusePendingWork } from './pending-work';
 import type {
   AttachOptions,
@@ -32,7 +32,14 @@ type Settings = [options?: LockOptions] | [ttl: number, options?: Omit<LockOptio
 const BASIC_OPTIONS: OptionName[] = ['ttl', 'wait', 'autoExtend', 'maxHold', 'owner', 'signal'];
 const ATTACH_OPTIONS: OptionName[] = [...BASIC_OPTIONS, 'detachOnFailure'];
 const COMMON_OPTIONS: OptionName[] = [...BASIC_OPTIONS, 'detached'];
-const JOB_OPTIONS: OptionName[] = [...COMMON_OPTIONS, 'at', 'per', 'overlap', 'unknown'];
+const JOB_OPTIONS: OptionName[] = [
+  ...COMMON_OPTIONS,
+  'at',
+  'per',
+  'overlap',
+  'unknown',
+  'recoveries',
+];
 const LOCK_OPTIONS: OptionName[] = [
   ...COMMON_OPTIONS,
   'fair',
@@ -110,6 +117,8 @@ export class ClientImpl {
     } catch (error) {
       if (error instanceof AlreadyRunError) return { ran: false, reason: error };
       if (!(error instanceof HeldError)) throw error;
+      // The run's holder may be dead, so a task queue must not take this call for a success.
+      if (error.outcome === UNFINISHED) throw error;
       this.log(`a run is skipped: ${error.message}`);
       return { ran: false, reason: error };
     }

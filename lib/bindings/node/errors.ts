@@ -15,7 +15,13 @@ export class HoldfastError extends Error {
 }
 
 /** The lock is held, or is reserved for its queue. */
-export class HeldError extends HoldfastError {}
+export class HeldError extends HoldfastError {
+  /**
+   * For a job with `recoveries`, it is 'unfinished' if this very run has started elsewhere and has
+   * no result yet. Call again later, to get its result or to take it over. Otherwise it is absent.
+   */
+  declare outcome?: string;
+}
 /** The call timed out before the servers decided. */
 export class UndecidedError extends HoldfastError {}
 /** Too few servers are reachable and grant locks. */

@@ -74,6 +74,10 @@ const COUNT = typeOf(
   'a whole number from 1 to 1,000',
   (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) < 2 ** 31,
 );
+const RECOVERIES = typeOf(
+  'a whole number from 0 to 10',
+  (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= 10,
+);
 const KEPT_TIME: OptionType = {
   description: 'a number of milliseconds, from 10 to 30 days',
   parse: parseMilliseconds,
@@ -100,6 +104,7 @@ const NATIVE_OPTION_TYPES: Record<keyof NativeOptions, OptionType> = {
     (value) => value === 'skip' || value === 'queue' || value === 'allow',
   ),
   unknown: typeOf("'skip' or 'run'", (value) => value === 'skip' || value === 'run'),
+  recoveries: RECOVERIES,
   keepFor: KEPT_TIME,
   owner: TEXT,
   detachOnFailure: FLAG,

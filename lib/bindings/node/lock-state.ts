@@ -7,7 +7,7 @@ import { CancelledError, LostError, UndecidedError } from './errors';
 import type { Grant } from './grant';
 import { checkTtl } from './input';
 import { LogTopic } from './log';
-import { type Failure, type LockId, type Tag, orThrow, toError } from './native';
+import { type Failure, type LockId, type Tag, STOPPED, orThrow, toError } from './native';
 
 /** The outcome of a job that has succeeded. */
 const OK = 'ok';
@@ -32,9 +32,16 @@ function tooLateError(channel: Channel, names: readonly string[]): Error {
   );
 }
 
+/** Whether an AbortSignal has stopped the work. A time limit is a failure of the work instead. */
+function isAbort(error: Error | null | undefined): boolean {
+  const cause = error?.cause as Error | null | undefined;
+  return error?.name === 'AbortError' && cause?.name !== 'TimeoutError';
+}
+
 export class LockState implements Holder {
   readonly names: readonly string[];
   readonly slot: number;
+  readonly recovery: number;
   /** The program's Lock, if a scope will end it. It then never counts as forgotten. */
   lockOfScope?: object;
 
@@ -47,6 +54,7 @@ export class LockState implements Holder {
   readonly #releasesInBackground: boolean;
   readonly #isKept: boolean;
   readonly #isJob: boolean;
+  readonly #isRecoverable: boolean;
   readonly #detachesOnFailure: boolean;
   readonly #blocksAtAcquire = enclosingBlocks();
   #block?: Block;
@@ -79,10 +87,12 @@ export class LockState implements Holder {
     this.#releasesInBackground = request.releasesInBackground;
     this.#isKept = Boolean(request.options.keepFor);
     this.#isJob = (request.options.at ?? request.options.per) !== undefined;
+    this.#isRecoverable = Boolean(request.options.recoveries);
     this.#detachesOnFailure = request.options.detachOnFailure ?? false;
 
     this.names = request.names;
     this.slot = channel.native.slot(this.#id);
+    this.recovery = this.#isRecoverable ? channel.native.recovery(this.#id) : 0;
     channel.addHolder(this.#tag, this);
   }
 
@@ -293,6 +303,8 @@ export class LockState implements Holder {
   #outcomeOf(thrown: unknown): string {
     const error = thrown as Error | null | undefined;
     const reason = this.#stopReason;
+    // Work that was asked to stop may throw any error, which says nothing about the job itself.
+    if (this.#isRecoverable && (reason || isAbort(error))) return STOPPED;
     const obeyedSignal = reason !== undefined && (error === reason || error?.cause === reason);
     // After close(), the signal's reason is a LostError although the lock was never lost.
     if (obeyedSignal && !this.#lost) return CLIENT_CLOSED;

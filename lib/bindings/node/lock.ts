@@ -20,6 +20,8 @@ export class LockImpl {
   readonly fences: readonly number[];
   /** The number of a permit, from 1 to `maxHolders`. For other locks it is 0. */
   readonly slot: number;
+  /** For a job with `recoveries`: 0 in the first start of a run, and then from 1. Otherwise 0. */
+  readonly recovery: number;
 
   readonly #state: LockState;
   /** It is not in the state, because a program may keep this lock in its async context. */
@@ -32,6 +34,7 @@ export class LockImpl {
     this.fence = state.fence();
     this.fences = this.names.map(() => this.fence);
     this.slot = state.slot;
+    this.recovery = state.recovery;
   }
 
   /** @internal */

@@ -8,6 +8,11 @@ export type LockId = bigint;
 /** A number that pairs a call with its events. */
 export type Tag = number;
 
+/** The outcome that lets another caller finish the run of a job with `recoveries`. */
+export const STOPPED = 'stopped';
+/** The outcome of a HeldError for a job with `recoveries`, whose own run has no result yet. */
+export const UNFINISHED = 'unfinished';
+
 /** An error as plain data. `toError` turns it into an exception. */
 export interface Failure {
   errorClass: keyof typeof errors;
@@ -32,6 +37,7 @@ export interface NativeOptions {
   per?: number;
   overlap?: 'skip' | 'queue' | 'allow';
   unknown?: 'skip' | 'run';
+  recoveries?: number;
   keepFor?: number;
   owner?: string;
   detachOnFailure?: boolean;
@@ -68,6 +74,7 @@ export interface NativeClient {
   validFor(lock: LockId): number;
   fence(lock: LockId): number;
   slot(lock: LockId): number;
+  recovery(lock: LockId): number;
 
   metrics(labels: string): string | Failure;
   givePassword(tag: Tag, password: string): void;

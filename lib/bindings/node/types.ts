@@ -97,4 +97,12 @@ export type JobOptions = CommonOptions & {
   overlap?: 'skip' | 'queue' | 'allow';
   /** If a restart or failover may have erased the run's record, 'run' risks a repeat. */
   unknown?: 'skip' | 'run';
+  /**
+   * How many times the next caller may start an interrupted run again, from 0 (the default) to 10.
+   * The work must be safe to repeat. A run is interrupted if its process dies or exits, its lock is
+   * lost, its client is closed, or its callback throws an AbortError. While another caller has such
+   * a run in progress, the call waits for at least `ttl` plus 1 s, unless `wait` is 0. It then
+   * rejects with a HeldError whose `outcome` is 'unfinished'.
+   */
+  recoveries?: number | undefined;
 } & ({ at: Date | number; per?: number } | { at?: Date | number; per: number });

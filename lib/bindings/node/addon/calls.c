@@ -54,6 +54,7 @@ static void SetOption(napi_env env, holdfast_options* options, ShortText name, n
   if (Equals(name, "per")) options->once_per_ms = ReadInteger(env, value);
   if (Equals(name, "overlap")) options->overlap = ReadOverlap(env, value);
   if (Equals(name, "unknown")) options->unknown = ReadUnknown(env, value);
+  if (Equals(name, "recoveries")) options->recoveries = ReadInteger(env, value);
   if (Equals(name, "keepFor")) options->keep_for_ms = ReadInteger(env, value);
   if (Equals(name, "owner")) options->owner = ReadText(env, value, nullptr);
   if (Equals(name, "detachOnFailure")) options->detach_on_failure = ReadFlag(env, value);
@@ -219,6 +220,12 @@ static napi_value Slot(napi_env env, napi_callback_info call) {
   return MakeNumber(env, holdfast_slot(client->library, ReadLock(env, lock)));
 }
 
+static napi_value Recovery(napi_env env, napi_callback_info call) {
+  napi_value lock = nullptr;
+  const Client* client = ReadArguments(env, call, 1, &lock);
+  return MakeNumber(env, holdfast_recovery(client->library, ReadLock(env, lock)));
+}
+
 static napi_value Metrics(napi_env env, napi_callback_info call) {
   napi_value argument = nullptr;
   const Client* client = ReadArguments(env, call, 1, &argument);
@@ -266,6 +273,7 @@ void AddCallMethods(Client* client, napi_value object) {
   AddMethod(env, object, "validFor", ValidFor, client);
   AddMethod(env, object, "fence", Fence, client);
   AddMethod(env, object, "slot", Slot, client);
+  AddMethod(env, object, "recovery", Recovery, client);
   AddMethod(env, object, "metrics", Metrics, client);
   AddMethod(env, object, "givePassword", GivePassword, client);
   AddMethod(env, object, "failPassword", FailPassword, client);

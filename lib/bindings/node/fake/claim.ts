@@ -27,6 +27,8 @@ export class Claim {
   holder: string;
   /** Whether the lock is extended automatically. */
   isExtended = false;
+  /** Whether a waiting job has found its own run unfinished. */
+  hasExtendedWait = false;
   ttl: number;
   /** When the hold has begun, in real time. */
   heldSince = 0;

@@ -132,6 +132,10 @@ export class FakeClient implements NativeClient {
     return this.#claims.get(lock)?.slot ?? 0;
   }
 
+  recovery(lock: LockId): number {
+    return this.#claims.get(lock)?.terms.run?.recovery ?? 0;
+  }
+
   dispatch(): void {
     for (const callHandler of this.#queue.splice(0)) callHandler();
   }

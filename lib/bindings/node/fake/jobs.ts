@@ -1,8 +1,11 @@
 // What fake servers know of jobs: which scheduled times have run, and how those runs ended.
+import { CLIENT_CLOSED } from '../channel';
+import { STOPPED } from '../native';
 
 const CLOCK_TOLERANCE = 1000;
 const MOST_RECORDS_PER_JOB = 20;
 const LONGEST_OUTCOME = 64;
+const LOST = 'lost';
 
 /** One scheduled run of a job. */
 export interface Run {
@@ -12,6 +15,11 @@ export interface Run {
   overlap: 'skip' | 'queue' | 'allow';
   /** If it is false, a test of an outage need not sit out the default wait. */
   waitsForServers: boolean;
+  /** How many times the run may be started again after an interruption. */
+  recoveries: number;
+  /** Is set when the run starts. */
+  recovery: number;
+  hasReachedMaxHold?: boolean;
   outcome?: string;
 }
 
@@ -21,7 +29,23 @@ export function isDue(run: Run): boolean {
 }
 
 export function recordEnd(run: Run, outcome: string, { wasLost }: { wasLost: boolean }): void {
-  run.outcome = wasLost && outcome === 'ok' ? 'lock lost' : outcome.slice(0, LONGEST_OUTCOME);
+  run.outcome = outcome.slice(0, LONGEST_OUTCOME);
+  if (run.recoveries === 0) {
+    if (wasLost && outcome === 'ok') run.outcome = 'lock lost';
+  } else if (wasLost) {
+    run.outcome = run.hasReachedMaxHold ? 'max hold' : LOST;
+  } else if (outcome === CLIENT_CLOSED) {
+    run.outcome = STOPPED;
+  }
+}
+
+/** Whether the run has `recoveries`, and is in progress or was interrupted. */
+function isUnfinished({ recoveries, outcome }: Run): boolean {
+  return recoveries > 0 && [undefined, STOPPED, LOST].includes(outcome);
+}
+
+function isSameRun(run: Run, other: Run): boolean {
+  return Math.abs(other.at - run.at) < run.window;
 }
 
 export class RunRecords {
@@ -29,6 +53,11 @@ export class RunRecords {
   readonly #runs = new Map<string, Run[]>();
 
   add(job: string, run: Run): void {
+    const interrupted = this.unfinishedStart(job, run);
+    if (interrupted) {
+      run.at = interrupted.at;
+      run.recovery = interrupted.recovery + 1;
+    }
     this.#runs.set(job, [run, ...this.#runsOf(job)].slice(0, MOST_RECORDS_PER_JOB));
   }
 
@@ -44,10 +73,17 @@ export class RunRecords {
     return latest !== undefined && run.at < latest.at + run.window;
   }
 
+  /** Returns the earlier start that `run` may have to recover. A later run rules that out. */
+  unfinishedStart(job: string, run: Run): Run | undefined {
+    const [latest] = this.#runsOf(job);
+    if (latest === undefined || run.recoveries === 0) return undefined;
+    return isUnfinished(latest) && isSameRun(run, latest) ? latest : undefined;
+  }
+
   /** Returns what has become of a run whose time is taken. */
   earlierOutcome(job: string, run: Run): string | undefined {
     const runs = this.#runsOf(job);
-    const same = runs.find(({ at }) => Math.abs(at - run.at) < run.window);
+    const same = runs.find((other) => isSameRun(run, other));
     if (same) return same.outcome;
     const mayBeTrimmed =
       runs.length === MOST_RECORDS_PER_JOB && runs.every(({ at }) => run.at < at);

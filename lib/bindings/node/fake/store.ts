@@ -5,10 +5,12 @@ import { Claim } from './claim';
 import { MovableDeadline } from './clock';
 import { type Run, RunRecords, isDue, recordEnd } from './jobs';
 import { DEFAULT_HOLDER, HOUR } from './terms';
-import type { Failure } from '../native';
+import { type Failure, UNFINISHED } from '../native';
 import { RealDeadline, realNow } from '../real-time';
 
 const JOB_POLL_INTERVAL = 50;
+/** A job waits this much longer than a dead holder's lock may last. */
+const TIME_TO_TAKE_OVER = 1000;
 const MAX_HOLD_OF_FORGOTTEN_LOCK = HOUR;
 // Real fencing tokens are microseconds since 1970. These bounds apply if a test has set the clock.
 const FIRST_FENCE = 1_700_000_000_000_000;
@@ -30,6 +32,12 @@ interface Refusal {
 
 function heldFailure(name: string, occupant: Occupant): Failure {
   return { errorClass: 'HeldError', message: `${name}: held by ${occupant.holder}`, ...occupant };
+}
+
+function refusalOfRepeat(claim: Claim, outcome: string | undefined): Refusal {
+  const repeat = claim.failure('AlreadyRunError', `already run by ${DEFAULT_HOLDER}`);
+  if (outcome) repeat.outcome = outcome;
+  return { failure: { ...repeat, holder: DEFAULT_HOLDER }, isFinal: true };
 }
 
 function countOf(holders: Claim[]): number {
@@ -97,8 +105,7 @@ export class FakeStore {
     this.#waiters.add(claim);
     this.#attempt(claim, { isLast: wait === 0 });
     if (!this.#waiters.has(claim)) return;
-    claim.deadline = new MovableDeadline(wait, () => this.#attempt(claim, { isLast: true }));
-    claim.deadline.keepNodeAlive();
+    this.#waitAtLeast(claim, wait);
     if (run) this.#pollLater(claim);
   }
 
@@ -179,6 +186,20 @@ export class FakeStore {
     for (const claim of this.#waiters) this.#attempt(claim, { isLast: false });
   }
 
+  #waitAtLeast(claim: Claim, duration: number): void {
+    if (claim.deadline && claim.deadline.remaining >= duration) return;
+    claim.deadline?.cancel();
+    claim.deadline = new MovableDeadline(duration, () => this.#attempt(claim, { isLast: true }));
+    claim.deadline.keepNodeAlive();
+  }
+
+  /** Lets a job wait until the lock of a dead holder would have expired. */
+  #extendWaitOnce(claim: Claim): void {
+    if (claim.hasExtendedWait || claim.terms.wait === 0) return;
+    claim.hasExtendedWait = true;
+    this.#waitAtLeast(claim, claim.ttl + TIME_TO_TAKE_OVER);
+  }
+
   /** A job polls, because a test may set the clock by which it becomes due. */
   #pollLater(claim: Claim): void {
     claim.nextPoll = new RealDeadline(JOB_POLL_INTERVAL, () => {
@@ -224,11 +245,10 @@ export class FakeStore {
     const job = claim.name;
     const skipsOverlap = run.overlap === 'skip';
     if (!this.#available) return { failure: OUTAGE, isFinal: !run.waitsForServers };
+    const unfinished = this.#runs.unfinishedStart(job, run);
+    if (unfinished) return this.#refusalOfRecovery(claim, run, unfinished);
     if (this.#runs.isTaken(job, run)) {
-      const repeat = claim.failure('AlreadyRunError', `already run by ${DEFAULT_HOLDER}`);
-      const outcome = this.#runs.earlierOutcome(job, run);
-      if (outcome) repeat.outcome = outcome;
-      return { failure: { ...repeat, holder: DEFAULT_HOLDER }, isFinal: true };
+      return refusalOfRepeat(claim, this.#runs.earlierOutcome(job, run));
     }
     const previous = this.#blockersOf(job).find((holder) => holder.terms.run);
     if (skipsOverlap && previous) {
@@ -240,6 +260,19 @@ export class FakeStore {
     if (held) return { failure: held, isFinal: skipsOverlap && this.#outsiders.has(job) };
     if (isDue(run)) return undefined;
     return { failure: claim.failure('UndecidedError', 'undecided: the job is not due yet') };
+  }
+
+  /** `earlier` is a start of the same run that is in progress, or was interrupted. */
+  #refusalOfRecovery(claim: Claim, run: Run, earlier: Run): Refusal | undefined {
+    const isInProgress = this.#blockersOf(claim.name).some(({ terms }) => terms.run === earlier);
+    if (earlier.recovery >= run.recoveries && !isInProgress) {
+      return refusalOfRepeat(claim, earlier.outcome ?? 'unknown');
+    }
+    const held = this.#whyHeld(claim.name);
+    if (!held) return undefined;
+    this.#extendWaitOnce(claim);
+    const unfinished = claim.failure('HeldError', 'this run has not finished');
+    return { failure: { ...held, ...unfinished, outcome: UNFINISHED } };
   }
 
   #refusalOfLock(claim: Claim): Refusal | undefined {
@@ -447,6 +480,7 @@ export class FakeStore {
   }
 
   #expire(claim: Claim): void {
+    if (claim.terms.run) claim.terms.run.hasReachedMaxHold = claim.isExtended;
     const why = claim.isExtended
       ? 'it was held for its maxHold; raise that limit if the work takes longer'
       : 'it was not extended in time';

@@ -12,6 +12,7 @@ const YEAR = 365 * DAY;
 const DEFAULT_TTL = 10_000;
 const DEFAULT_JOB_WAIT = 10_000;
 const SHORTEST_PERIOD = 2000;
+const SHORTEST_WINDOW_FOR_RECOVERY = 100;
 const MOST_NAMES = 256;
 const MOST_PERMITS = 1000;
 const LONGEST_NAME_BYTES = 1024;
@@ -152,10 +153,21 @@ function holderOf({ owner }: NativeOptions): string {
   return owner;
 }
 
+function checkRecoverable({ at, window, overlap }: Run): void {
+  demand(
+    overlap !== 'allow',
+    '`recoveries` cannot be used if runs may overlap: set `overlap` to skip or queue',
+  );
+  demand(
+    at % 1000 === 0 || window >= SHORTEST_WINDOW_FOR_RECOVERY,
+    'with `recoveries`, the scheduled time must be a whole second',
+  );
+}
+
 /** Returns undefined if the options are not those of a job. */
 function runOf(options: NativeOptions, names: readonly string[]): Run | undefined {
   if (options.at === undefined && options.per === undefined) return undefined;
-  const { at = Date.now(), per = 0, overlap = 'skip' } = options;
+  const { at = Date.now(), per = 0, overlap = 'skip', recoveries = 0 } = options;
   demand(names.length === 1, 'a job has one name, and its lock, too');
   demand(at >= Date.now() - 31 * DAY, "the job's time is more than 31 days ago: check its unit");
   demand(
@@ -163,12 +175,16 @@ function runOf(options: NativeOptions, names: readonly string[]): Run | undefine
     "the job's period must be at least 2 s: check its unit",
   );
   checkRange("the job's period", per, 0, 2 * 366 * DAY);
-  return {
+  const run = {
     at,
     window: Math.max(Math.floor(per / 2), 1),
     overlap,
     waitsForServers: options.wait !== undefined || overlap !== 'skip',
+    recoveries,
+    recovery: 0,
   };
+  if (recoveries > 0) checkRecoverable(run);
+  return run;
 }
 
 /** Throws an InvalidArgumentError for a call that a real client would refuse. */

@@ -21,6 +21,8 @@ _LARGEST_MS = (
     2**42
 )  # The C interface still converts this time, and refuses it by the option's name.
 _NO_HOLD_LIMIT = 0
+_MOST_PERMITS = 1000
+_MOST_RECOVERIES = 10
 
 
 def _check_type(option: str, value: object, expected: str, *types: type) -> None:
@@ -106,13 +108,13 @@ def _choice(option: str, value: str | None, choices: dict[str, int]) -> int:
     return choices[value]
 
 
-def _permits(max_holders: int | None) -> int:
-    if max_holders is None:
+def _count(option: str, value: int | None, least: int, most: int) -> int:
+    if value is None:
         return DEFAULT
-    _check_type("max_holders", max_holders, "an int", int)
-    if not 1 <= max_holders <= 1000:
-        raise InvalidArgumentError(f"max_holders must be 1 to 1,000, not {max_holders}")
-    return max_holders
+    _check_type(option, value, "an int", int)
+    if not least <= value <= most:
+        raise InvalidArgumentError(f"{option} must be {least} to {most:,}, not {value}")
+    return value
 
 
 def _new_options(
@@ -136,7 +138,7 @@ def _new_options(
         max_hold_ms=milliseconds("max_hold", max_hold, if_infinite=_NO_HOLD_LIMIT),
         fair=_flag("fair", fair),
         shared=_flag("shared", shared),
-        max_holders=_permits(max_holders),
+        max_holders=_count("max_holders", max_holders, 1, _MOST_PERMITS),
         once_at_ms=DEFAULT,
         once_per_ms=DEFAULT,
         overlap=DEFAULT,
@@ -145,6 +147,7 @@ def _new_options(
         keep_for_ms=milliseconds("keep_for", keep_for),
         owner=None if owner is None else encode("owner", owner),
         detach_on_failure=_flag("detach_on_failure", detach_on_failure),
+        recoveries=DEFAULT,
     )
     options.release_in_background = _flag("release_in_background", release_in_background) == 1
     return options
@@ -205,6 +208,7 @@ def job_options(
     wait: Time | None,
     max_hold: Time | None,
     owner: str | None,
+    recoveries: int | None,
 ) -> Options:
     if at is None and per is None:
         raise TypeError("run_once needs `at`, the scheduled time, or `per`, the job's period")
@@ -221,6 +225,7 @@ def job_options(
             )
     options.overlap = _choice("overlap", overlap, OVERLAP)
     options.unknown = _choice("unknown", unknown, UNKNOWN)
+    options.recoveries = _count("recoveries", recoveries, 0, _MOST_RECOVERIES)
     return options
 
 

@@ -16,7 +16,7 @@ from ._errors import CancelledError, Error, LostError, UndecidedError
 from ._finalizers import when_dropped
 from ._interrupts import watch_statement
 from ._log import Topic, warn, warn_soon
-from ._native import Options
+from ._native import STOPPED, Options
 from ._notification import Notification
 from ._session import AsyncCall, Call, RelayedCall, Session
 
@@ -163,10 +163,16 @@ class Claim:
         if self.must_stop and self.options.is_job and outcome in (b"", b"ok"):
             self._was_cut_short = True
             outcome = CLIENT_CLOSED.encode()
+        if self.ended.error:  # The work may have failed only because it was asked to stop.
+            outcome = self.outcome_of_interruption(outcome)
         # The end of a block must not keep a lock whose release() was interrupted.
         (self._chosen_end or start)(call, self.number, outcome)
         self._deactivate()
         return is_first
+
+    def outcome_of_interruption(self, cause: bytes) -> bytes:
+        """Returns the outcome of work that was cut short. It lets a job with `recoveries` go on."""
+        return STOPPED.encode() if self.options.is_recoverable else cause
 
     def _error_of_stopped_job(self) -> Error | None:
         return self.loss_error(CLIENT_CLOSED) if self._was_cut_short else None
@@ -240,8 +246,9 @@ class Claim:
         """Returns what a job's record says about a block that has raised this exception."""
         if exception is LostError and self.must_stop:
             return CLIENT_CLOSED.encode()  # `check` has stopped the block, but no lock was lost.
-        # Even sys.exit(0) is a failure, because a handler of SIGTERM calls it in mid-work.
-        return exception.__name__.encode()
+        name = exception.__name__.encode()
+        # Even sys.exit(0) is no success, because a handler of SIGTERM calls it in mid-work.
+        return name if issubclass(exception, Exception) else self.outcome_of_interruption(name)
 
     def _report_failed_release(self, error: Error, exception: type[BaseException] | None) -> None:
         """Raises a loss, unless the block has its own exception. Other failures are only logged."""
@@ -266,12 +273,13 @@ class Claim:
         if call.done.is_set:  # It has finished before it was listed.
             _end_background_release(call.tag)
 
-    def abandon_block(self, outcome: str = "interrupted") -> None:
+    def abandon_block(self, cause: str = "interrupted") -> None:
         """Ends a block that cannot reach its exit. This neither waits nor raises."""
         if self.granted_at is None:
             self.give_up()
             return
-        self._start_finish(self.session.relayed_call(), outcome.encode())
+        outcome = self.outcome_of_interruption(cause.encode())
+        self._start_finish(self.session.relayed_call(), outcome)
         self._forget_block()
 
     def _forget_block(self) -> None:

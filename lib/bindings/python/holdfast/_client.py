@@ -292,12 +292,20 @@ class Client:
         max_hold: Time | None = None,
         unknown: Literal["skip", "run"] | None = None,
         owner: str | None = None,
+        recoveries: int | None = None,
     ) -> LockRequest:
         """Describes a job's lock: one caller for each time enters, others get AlreadyRunError.
 
         `at` is a datetime with a time zone, or seconds since 1970. Without `per`, it must be a
         whole second. With `per`, the default is now.
         If a restart or failover may have erased the run's record, `unknown="run"` risks a repeat.
+
+        `recoveries`, from 0 (the default) to 10, is how many times the next caller may start an
+        interrupted run again, so the work must be safe to repeat. A run is interrupted if its
+        process dies or exits, its lock is lost, its client is closed, or its block raises something
+        that is not an Exception, such as KeyboardInterrupt or asyncio.CancelledError. While another
+        caller has such a run in progress, the call waits for at least `ttl` plus 1 s, unless `wait`
+        is 0. It then raises HeldError with the outcome "unfinished".
         """
         names = encode_names(name)
         options = job_options(
@@ -309,6 +317,7 @@ class Client:
             wait=wait,
             max_hold=max_hold,
             owner=owner,
+            recoveries=recoveries,
         )
         return LockRequest(self._session, names, options)
 

@@ -9,7 +9,14 @@ class Error(Exception):
 
 
 class HeldError(Error):
-    """The lock is held, or is reserved for callers in its queue."""
+    """The lock is held, or is reserved for callers in its queue.
+
+    For a job with `recoveries`, `outcome` is "unfinished" if this very run has started elsewhere
+    and has no result yet. Call again later, to get its result or to take it over. In all other
+    cases it is None, for example if the job's previous run is in the way.
+    """
+
+    outcome: "str | None" = None
 
 
 class DeadlockError(HeldError):

@@ -96,7 +96,10 @@ def _deferred_releases(
     ending = [claim for claim in claims if claim.caller.thread not in daemons]
     if len(ending) == len(claims):
         return [session.deferred_disconnect()]
-    return [session.deferred_finish(claim.number, b"SystemExit") for claim in ending]
+    return [
+        session.deferred_finish(claim.number, claim.outcome_of_interruption(b"SystemExit"))
+        for claim in ending
+    ]
 
 
 def _tell_holders(claims: list[Claim], daemons: set[threading.Thread]) -> None:

@@ -27,6 +27,7 @@ class Lock:
     fence: int = 0  #: The fencing token. It exceeds the earlier tokens of each of the names.
     fences: dict[str, int]  #: Maps each name to `fence`, because all names have the same token.
     slot: int | None  #: The number of a permit, from 1. Fencing tokens rise only within a slot.
+    recovery: int = 0  #: For a job with `recoveries`: 0 in a run's first start, and then from 1.
 
     def __init__(self, claim: Claim) -> None:
         self._claim = claim
@@ -37,6 +38,8 @@ class Lock:
         may_be_permit = claim.is_attached or claim.options.max_holders != DEFAULT
         slot = session.slot(claim.number) if may_be_permit else 0
         self.slot = slot or None
+        if claim.options.is_recoverable:
+            self.recovery = session.recovery(claim.number)
         claim.watch(self)
 
     def __copy__(self) -> Lock:
@@ -115,7 +118,10 @@ class Lock:
             self.check()
 
     def release(self, outcome: str = "ok") -> None:
-        """Ends even a kept lock. Raises LostError if it was lost. A second release does nothing."""
+        """Ends even a kept lock. Raises LostError if it was lost. A second release does nothing.
+
+        For a job with `recoveries`, the outcome "stopped" lets another caller finish the run.
+        """
         self._claim.release(outcome)
 
     async def release_async(self, outcome: str = "ok") -> None:

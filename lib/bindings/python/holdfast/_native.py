@@ -8,7 +8,15 @@ from ctypes import POINTER, c_char, c_char_p, c_int, c_int64, c_size_t, c_uint64
 from functools import cache, partial
 from typing import Annotated, Any, Optional, Protocol, cast, get_args
 
-from ._errors import BY_CODE, AlreadyRunError, Error, NoQuorumError, OtherError, RunRefusedError
+from ._errors import (
+    BY_CODE,
+    AlreadyRunError,
+    Error,
+    HeldError,
+    NoQuorumError,
+    OtherError,
+    RunRefusedError,
+)
 
 DEFAULT = -1
 WAIT_FOREVER = 31_536_000_000
@@ -17,6 +25,10 @@ WAIT_OF_ATOMIZE = -(2**62)
 TOKEN_SIZE = 64
 OVERLAP = {"skip": 0, "queue": 1, "allow": 2}
 UNKNOWN = {"skip": 0, "run": 1}
+#: The outcome that lets another caller finish the run of a job with `recoveries`.
+STOPPED = "stopped"
+#: The outcome of a HeldError for a job with `recoveries`, whose own run has no result yet.
+UNFINISHED = "unfinished"
 
 EVENT_NONE = 0
 EVENT_DONE = 1
@@ -46,6 +58,7 @@ class Options(ctypes.Structure):
         ("keep_for_ms", c_int64),
         ("owner", c_char_p),
         ("detach_on_failure", c_int64),
+        ("recoveries", c_int64),
     ]
     release_in_background = False  # Only this package has that option.
 
@@ -65,6 +78,10 @@ class Options(ctypes.Structure):
     @property
     def is_job(self) -> bool:
         return bool(self.once_at_ms != DEFAULT or self.once_per_ms != DEFAULT)
+
+    @property
+    def is_recoverable(self) -> bool:
+        return bool(self.recoveries > 0)
 
     @property
     def skips_overlap(self) -> bool:
@@ -214,6 +231,9 @@ class Library(Protocol):
     def holdfast_slot(self, client: Handle, lock: LockNumber, /) -> Int:
         ...
 
+    def holdfast_recovery(self, client: Handle, lock: LockNumber, /) -> Int:
+        ...
+
     def holdfast_metrics(self, client: Handle, labels: Text, text: TextOut, /) -> ErrorOrNull:
         ...
 
@@ -320,7 +340,7 @@ def read_error(pointer: int) -> Error:
     error.holder = _decode(lib.holdfast_error_holder(pointer)) or None
     remaining_ms = lib.holdfast_error_remaining_ms(pointer)
     error.remaining = remaining_ms / 1000 if remaining_ms >= 0 else None
-    if isinstance(error, AlreadyRunError):
+    if isinstance(error, (AlreadyRunError, HeldError)):
         error.outcome = outcome or None
     return error
 

@@ -189,6 +189,9 @@ class NativeSession(Session):
     def slot(self, lock: c_uint64) -> int:
         return self._lib.holdfast_slot(self._client, lock)
 
+    def recovery(self, lock: c_uint64) -> int:
+        return self._lib.holdfast_recovery(self._client, lock)
+
     def metrics(self, labels: bytes) -> str:
         text = c_char_p()
         check(self._lib.holdfast_metrics(self._client, labels, text))

@@ -12,7 +12,7 @@ from ._claim import Claim
 from ._errors import AlreadyRunError, DeadlockError, Error, HeldError, LostError, OtherError
 from ._interrupts import watchable_exit
 from ._lock import Lock
-from ._native import Options
+from ._native import UNFINISHED, Options
 from ._session import RETRY_SECONDS, Session
 
 _SHARED = "a lock object that is used several times at once: call locks.lock() for each block"
@@ -65,16 +65,23 @@ class LockRequest:
         return await self._acquire_async(self._new_claim_without_block())
 
     def try_acquire(self) -> Lock | None:
-        """Returns None if the lock is held, or the job has run. Other failures still raise."""
+        """Returns None if the lock is held, or the job has run. Other failures still raise.
+
+        So does a HeldError with the outcome "unfinished", because that run may still need a caller.
+        """
         try:
             return self.acquire()
-        except (HeldError, AlreadyRunError):
+        except (HeldError, AlreadyRunError) as refusal:
+            if _is_unfinished_run(refusal):
+                raise
             return None
 
     async def try_acquire_async(self) -> Lock | None:
         try:
             return await self.acquire_async()
-        except (HeldError, AlreadyRunError):
+        except (HeldError, AlreadyRunError) as refusal:
+            if _is_unfinished_run(refusal):
+                raise
             return None
 
     def release(self, outcome: str = "ok") -> None:
@@ -210,3 +217,7 @@ class LockRequest:
             f"this thread or task does not hold the lock {list(self._names)}: to "
             "release it for another one, use the result of acquire()"
         )
+
+
+def _is_unfinished_run(refusal: Error) -> bool:
+    return isinstance(refusal, HeldError) and refusal.outcome == UNFINISHED

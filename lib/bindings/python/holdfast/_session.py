@@ -184,6 +184,10 @@ class Session(ABC):
         """Returns the number of a permit."""
 
     @abstractmethod
+    def recovery(self, lock: c_uint64) -> int:
+        """Returns which recovery of a job's run this is, or 0."""
+
+    @abstractmethod
     def metrics(self, labels: bytes) -> str:
         """Returns Prometheus text."""
 

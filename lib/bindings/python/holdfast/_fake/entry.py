@@ -31,6 +31,7 @@ class Entry:
         self.is_attached = False
         self.is_detached = False
         self.is_extended = False  #: Whether it is extended automatically.
+        self.has_extended_wait = False  #: Whether a job has found its own run unfinished.
         self.granted_at_ms = math.inf
         self.ends_at_ms = math.inf  #: When the wait or the lock ends, in real time.
         self.kept_until_ms = -math.inf  #: It is set only for a lock that is acquired with keep_for.

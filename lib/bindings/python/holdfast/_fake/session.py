@@ -145,6 +145,10 @@ class FakeSession(Session):
         entry = self._find(lock)
         return entry.slot if entry else 0
 
+    def recovery(self, lock: c_uint64) -> int:
+        entry = self._find(lock)
+        return entry.terms.run.recovery if entry and entry.terms.run else 0
+
     def metrics(self, labels: bytes) -> str:
         if self._is_disconnected:
             raise CancelledError(CLIENT_CLOSED)

@@ -18,11 +18,13 @@ from .._errors import (
     NoQuorumError,
     UndecidedError,
 )
+from .._native import UNFINISHED
 from .clock import Timekeeper, real_now_ms
 from .entry import Entry
 from .jobs import Run, RunRecords
 
 _JOB_POLL_MS = 50
+_TIME_TO_TAKE_OVER_MS = 1000  # A job waits this much longer than a dead holder's lock may last.
 # Real fencing tokens are microseconds since 1970. These bounds apply if a test has set the clock.
 _FIRST_FENCE = 1_700_000_000_000_000
 _LATEST_CLOCK_FENCE = 2**52
@@ -207,12 +209,11 @@ class FakeStore:
         job = entry.name
         if not self._is_available:
             return _Refusal(_outage(), is_final=not run.waits_for_servers)
+        unfinished = self._runs.unfinished_start(job, run)
+        if unfinished:
+            return self._refusal_of_recovery(entry, run, unfinished)
         if self._runs.is_taken(job, run):
-            owner = self._runs.latest_owner(job)
-            repeat = entry.error(AlreadyRunError, f"already run by {owner}")
-            repeat.holder = owner
-            repeat.outcome = self._runs.earlier_outcome(job, run)
-            return _Refusal(repeat, is_final=True)
+            return self._refusal_of_repeat(entry, self._runs.earlier_outcome(job, run))
         if run.skips_overlap and any(holder.terms.run for holder in self._blockers_of(job)):
             overlap = entry.error(HeldError, "the previous run is still in progress")
             overlap.holder = _describe(self._blockers_of(job))
@@ -224,6 +225,29 @@ class FakeStore:
         if not run.is_due:
             return _Refusal(entry.error(UndecidedError, "undecided: the job is not due yet"))
         return None
+
+    def _refusal_of_recovery(self, entry: Entry, run: Run, earlier: Run) -> _Refusal | None:
+        """`earlier` is a start of the same run that is in progress, or was interrupted."""
+        job = entry.name
+        is_in_progress = any(holder.terms.run is earlier for holder in self._blockers_of(job))
+        if earlier.recovery >= run.recoveries and not is_in_progress:
+            return self._refusal_of_repeat(entry, earlier.outcome or "unknown")
+        held = self.inspect(job)
+        if not held:
+            return None
+        _extend_wait_once(entry)
+        error = entry.error(HeldError, f"this run has not finished: {earlier.owner} started it")
+        error.holder = earlier.owner
+        error.remaining = held.remaining
+        error.outcome = UNFINISHED
+        return _Refusal(error)
+
+    def _refusal_of_repeat(self, entry: Entry, outcome: str | None) -> _Refusal:
+        owner = self._runs.latest_owner(entry.name)
+        repeat = entry.error(AlreadyRunError, f"already run by {owner}")
+        repeat.holder = owner
+        repeat.outcome = outcome
+        return _Refusal(repeat, is_final=True)
 
     def _refusal_of_lock(self, entry: Entry) -> _Refusal | None:
         if not self._is_available:
@@ -392,6 +416,8 @@ class FakeStore:
         if was_never_used:
             self.cancel(entry)  # That is no loss, and its job may run elsewhere.
         elif entry.is_extended:
+            if entry.terms.run:
+                entry.terms.run.has_reached_max_hold = True
             reason = "it was held for its max_hold; raise that limit if the work takes longer"
             self._lose(entry, reason)
         else:
@@ -403,6 +429,15 @@ def _next_attempt_ms(waiter: Entry) -> float:
     if waiter.terms.run:
         return min(waiter.ends_at_ms, real_now_ms() + _JOB_POLL_MS)
     return waiter.ends_at_ms
+
+
+def _extend_wait_once(waiter: Entry) -> None:
+    """Lets a job wait until the lock of a dead holder would have expired."""
+    if waiter.has_extended_wait or not waiter.terms.wait_ms:
+        return
+    waiter.has_extended_wait = True
+    taken_over_by_ms = real_now_ms() + waiter.ttl_ms + _TIME_TO_TAKE_OVER_MS
+    waiter.ends_at_ms = max(waiter.ends_at_ms, taken_over_by_ms)
 
 
 def _may_join(entry: Entry, holders: list[Entry]) -> bool:

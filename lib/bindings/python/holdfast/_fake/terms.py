@@ -17,6 +17,7 @@ _HOLD_IF_FORGOTTEN_MS = 3_600_000
 _DEFAULT_JOB_WAIT_MS = 10_000
 _DEFAULT_ATOMIZE_WAIT_MS = 5000
 _SHORTEST_PERIOD_MS = 2000
+_SHORTEST_WINDOW_FOR_RECOVERY_MS = 100
 _MOST_NAMES = 256
 _LONGEST_KEEP_MS = 30 * DAY_MS
 _LONGEST_OWNER_BYTES = 256
@@ -201,10 +202,23 @@ def _scheduled_run(options: Options) -> Run:
     if not has_time and period_ms < _SHORTEST_PERIOD_MS:
         raise InvalidArgumentError("the job's period must be at least 2 s: check its unit")
     check_range("the job's period", period_ms, 0, 2 * 366 * DAY_MS)
-    return Run(
+    run = Run(
         at_ms=at_ms,
         window_ms=max(period_ms // 2, 1),
         skips_overlap=options.skips_overlap,
         allows_overlap=options.overlap == OVERLAP["allow"],
         waits_for_servers=options.wait_ms != DEFAULT or not options.skips_overlap,
+        recoveries=options.recoveries if options.is_recoverable else 0,
     )
+    if run.recoveries:
+        _check_recoverable(run)
+    return run
+
+
+def _check_recoverable(run: Run) -> None:
+    if run.allows_overlap:
+        raise InvalidArgumentError(
+            "`recoveries` cannot be used if runs may overlap: set `overlap` to skip or queue"
+        )
+    if run.at_ms % 1000 and run.window_ms < _SHORTEST_WINDOW_FOR_RECOVERY_MS:
+        raise InvalidArgumentError("with `recoveries`, the scheduled time must be a whole second")

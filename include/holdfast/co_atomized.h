@@ -82,6 +82,9 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
     lock->NotRun();
     co_return CancelledBeforeCall();
   }
+  const bool is_recoverable = state->options.firing && state->options.firing->recoveries > 0;
+  // This outcome stays if the coroutine is destroyed, or if it is cancelled and then fails.
+  if (is_recoverable) lock->SetOutcome("stopped");
   const Held held(*lock);
   std::optional<ResultOf<R>> result;
   std::exception_ptr error;
@@ -103,9 +106,7 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
     const auto at_end = co_await Asio::CancellationState();
     const bool was_cut_short =
         at_end.cancelled() != Asio::kNotCancelled && (error != nullptr || !result->ok());
-    if (was_cut_short && state->options.firing->recoveries > 0) {
-      lock->SetOutcome("stopped");
-    } else {
+    if (!is_recoverable || !was_cut_short) {
       lock->SetOutcome(error == nullptr ? OutcomeOf(*result) : std::string("exception"));
     }
   }

@@ -208,9 +208,9 @@ struct Failure {
   //   - Empty otherwise: the run may be in progress, the job is paused, or a scheduler has given
   //     the run up.
   //
-  // If a call with `recoveries` has failed with kHeld, it is kOutcomeUnfinished if this very run
-  // has started elsewhere and has no result yet. It is empty if the job's previous run is in the
-  // way.
+  // If such a call has `recoveries` and has failed with kHeld, it is kOutcomeUnfinished if this
+  // very run has started elsewhere and has no result yet. It is empty if the job's previous run is
+  // in the way.
   std::string outcome = {};
 };
 

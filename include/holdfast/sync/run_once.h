@@ -80,10 +80,11 @@ struct RunOnceOptions {
   // case if its process dies, its lock is lost, or the function returns kCancelled. The next call
   // for the same scheduled time, such as a queue's redelivery, then runs the function with a larger
   // fencing token, and `Held::recovery()` counts these starts. So the work must be safe to repeat.
-  // A run that has succeeded or failed is not repeated.
+  // A run that has succeeded or failed under its lock is not repeated.
   //
   // While another host has the run in progress, RunOnce waits for its result, for at least `ttl`
-  // plus 1 s unless `wait` is 0. It then returns an error for which IsHeldByOther() is true.
+  // plus 1 s unless `wait` is 0. If the run is still in progress then, RunOnce returns an error for
+  // which IsHeldByOther() is true.
   // Limits: `overlap` must not be kAllow. `instant` must be a whole second, unless `apart` is at
   //   least 100 ms.
   int recoveries = 0;

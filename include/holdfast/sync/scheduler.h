@@ -87,7 +87,8 @@ struct JobOptions {
   // How many times a run may be started again if it is interrupted, from 0 to 10. That is the case
   // if its host dies, its lock is lost, a shutdown cuts it short, or the function returns
   // kCancelled. One scheduler then repeats the run with a larger fencing token, so the work must be
-  // safe to repeat. A run that has succeeded or failed is not repeated.
+  // safe to repeat. A run whose function has returned before JobRun::stop() fires is not
+  // repeated, whether it has succeeded or failed.
   //
   // Once the job's next run is due, an interrupted run is recovered only with Missed::kAll. If
   // every run must finish, also set Overlap::kQueue. Overlap::kAllow is refused.
@@ -115,7 +116,7 @@ class JobRun {
   // Returns a stop token that fires when the job should end: either its lock is about to be lost,
   // or the scheduler was asked to stop and the grace period for running jobs
   // (`SchedulerOptions::patience`) is over. The run then counts as failed even if the function
-  // returns success, and is not retried.
+  // returns success, and is not retried. It is started again only with `JobOptions::recoveries`.
   std::stop_token stop() const { return stop_; }
 
   // Returns 1 for the first call of the function in this run, 2 for its first retry, and so on.
@@ -304,10 +305,12 @@ class Scheduler {
   // start, for example because the job is paused or its previous run is in progress. The run has
   // the present time as its scheduled time, and the job's options except `recoveries`.
   //
-  // The request waits while the scheduler is not running, or has reached `max_running`. Further
-  // requests for the job in that time cause no further run. A job's runs never start out of order,
-  // so the extra run displaces any earlier run that is still to be caught up or recovered.
-  // Errors: kNotFound if this scheduler has no such job. kCancelled if the client is closed, and
+  // If the scheduler is not running, or has reached `max_running`, the run starts later, and
+  // further calls for the job in that time cause no further run. With Overlap::kQueue, the run
+  // waits for up to 10 s for the previous run to end. A job's runs never start out of order, so the
+  // extra run displaces an earlier one that is still to be caught up or recovered, or that `spread`
+  // delays. Errors: kNotFound if this scheduler has no such job. kCancelled if the client is
+  // closed, and
   //   kFailedPrecondition if it was created before a fork.
   absl::Status RunNow(std::string_view job);
 

@@ -58,7 +58,7 @@ void DescribeUnfinishedRun(const JobRecord::Run& run, Failure& failure) {
   failure.outcome = kOutcomeUnfinished;
   failure.summary = absl::StrCat("this run has not finished: ", Visible(run.owner),
                                  " started it at ", FormatUtc(run.began),
-                                 ", and the lock is still held. Try again later, to get its result "
+                                 ", and may still be at work. Try again later, to get its result "
                                  "or to take it over");
   failure.votes.clear();
 }

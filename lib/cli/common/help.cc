@@ -247,6 +247,9 @@ std::string EnvironmentHelp(const CLI::App& /*program*/) {
             "it only within one slot. Readers are not ordered. It is unset with --token") +
       Entry("HOLDFAST_FENCES", "The same fencing token on one line for each name") +
       Entry("HOLDFAST_INSTANT", "With --once-at and in scheduled jobs: the scheduled time in UTC") +
+      Entry("HOLDFAST_RECOVERY",
+            "With --once-per or --once-at, and in scheduled jobs: 0 in the first start of a run, "
+            "and otherwise the number of its recovery") +
       Entry("HOLDFAST_MODE", "exclusive, shared or permit") +
       Entry("HOLDFAST_SCHEDULER_CONFIG",
             "In scheduled jobs: the path of the scheduler's configuration file, which holdfast "
@@ -257,6 +260,7 @@ std::string EnvironmentHelp(const CLI::App& /*program*/) {
   const std::string on_failure =
       Entry("HOLDFAST_NAME", "The name of the job") +
       Entry("HOLDFAST_INSTANT", "The scheduled time in UTC") +
+      Entry("HOLDFAST_RECOVERY", "The number of the recovery that has failed, or else 0") +
       Entry("HOLDFAST_RESULT", "The result, such as \"exit 3\" or \"timeout\"") +
       Entry("HOLDFAST_REASON", "The cause of the failure, in words");
   std::string read;

@@ -48,6 +48,9 @@ constexpr std::chrono::milliseconds kRestartPollInterval{100};
 constexpr char kHowToSkipWait[] = "\n    To fail at once after a restart, use -w 0s.";
 constexpr char kMayWaitForItself[] =
     "\n    This command was started under the same lock, so it may be waiting for itself.";
+constexpr char kAwaitsResult[] =
+    "\n    If that is this run, holdfast waits for its result, and takes over if it is "
+    "interrupted.";
 
 // Returns `options` with what is left of a wait that began at `start`.
 AcquireOptions WithRestOfWait(AcquireOptions options, std::chrono::steady_clock::time_point start) {
@@ -155,8 +158,10 @@ core::Remedies RemediesForRefusal(const std::string& name, const absl::Status& s
     return {"You do not hold the lock. Try again, or wait longer with -w TIME"};
   }
   if (!IsHeldByOther(status)) return {};
-  return {options.once ? "To wait until the lock is free, use -w TIME instead of -n"
-                       : "Try again later, or wait longer with -w TIME"};
+  if (options.once) return {"To wait until the lock is free, use -w TIME instead of -n"};
+  if (IsUnfinishedRun(status))
+    return {"To wait until the run has ended, allow more time with -w TIME"};
+  return {"Try again later, or wait longer with -w TIME"};
 }
 
 // As About(), but with the remedies that only the command line has.
@@ -195,6 +200,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     if (options.firing && options.firing->unknown == Unknown::kSkip) {
       half_period_ = options.firing->apart;
     }
+    awaits_result_ = options.firing && options.firing->recoveries > 0;
     client_->Acquire(names_, options, ResultHandler());
     if (verbosity != Verbosity::kNothing) ExplainAfter(kPatience);
   }
@@ -261,13 +267,16 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     const bool last = i + 1 == names_.list().size();
     if (verdict.state == LockVerdict::State::kFree && !last) return FindHolder(i + 1);
     const absl::Status& attempt = events_.refusal();
+    const bool may_await_result = awaits_result_ && verdict.state == LockVerdict::State::kHeld;
     if (verbosity_ == Verbosity::kUnusual && IsPassingWait(inspection, attempt)) {
-      verbosity_ = Verbosity::kAll;
+      // To wait for the result of another host is routine, and cron would mail the message.
+      if (!may_await_result) verbosity_ = Verbosity::kAll;
       return;
     }
     const std::string text = WaitingText(inspection, attempt, way_out_);
     PrintStderr(absl::StrCat("waiting for ", Printable(name(i)), ": ", text,
                              LooksNew(inspection) ? OncePerNote(half_period_) : "",
+                             may_await_result ? kAwaitsResult : "",
                              WaitingNotes(name(i), verdict, is_reader_)));
     // If the first attempt has not ended yet, the nodes tell whether it can succeed.
     told_refused_ = attempt.ok() ? !QuorumVotes(inspection) : IsRefused(attempt);
@@ -288,6 +297,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   int signal_ = 0;
   bool is_reader_ = false;
   bool may_be_keeping_ = false;
+  bool awaits_result_ = false;  // Whether the lock is that of a job with recoveries.
 };
 
 // Waits for the result of the attempt that `start` begins, or for a signal.
@@ -411,6 +421,11 @@ std::string MissingText(const Inspection& inspection) {
     absl::StrAppend(&text, "\n    ", view.node, "  ", ReasonOf(view));
   }
   return text + RemedyLines(RemediesOf(inspection));
+}
+
+bool IsUnfinishedRun(const absl::Status& status) {
+  return IsHeldByOther(status) &&
+         GetFailure(status).value_or(Failure()).outcome == kOutcomeUnfinished;
 }
 
 int ReportNotObtained(const Obtained& obtained, const Names& names, const WaitOptions& options,

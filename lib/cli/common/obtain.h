@@ -19,8 +19,8 @@ struct Obtained {
 };
 
 // Selects the reasons for a wait that AcquireInteractive() prints.
-// kUnusual omits a wait of a few seconds for another holder. kStandby is kAll for a command
-// without -w.
+// kUnusual omits a wait of a few seconds for another holder, or of any length if the job has
+// recoveries. kStandby is kAll for a command without -w.
 enum class Verbosity { kNothing, kUnusual, kAll, kStandby };
 
 // After a second of waiting, prints on stderr who holds the lock, or which nodes are missing.
@@ -39,6 +39,9 @@ Obtained TryAcrossRestart(CommandContext& context, const Names& names, const Wai
 
 // Ends a lock under which no work was started, and returns the error for its call.
 absl::Status GiveBack(CommandContext& context, Lock& lock);
+
+// Whether a call for a job with recoveries has found this very run in progress elsewhere.
+bool IsUnfinishedRun(const absl::Status& status);
 
 // Prints the failure and returns its exit code.
 int ReportNotObtained(const Obtained& obtained, const Names& names, const WaitOptions& options,

@@ -91,6 +91,7 @@ void VisitFields(Order& order, Options& options, Visitor& visit) {
   visit("origin", order.origin);
   visit("retries", order.retries);
   visit("retry_delay", order.retry_delay);
+  visit("max_retry_delay", order.max_retry_delay);
   visit("channel", order.channel);
   visit("open_files", order.open_files);
   visit("json", order.json);

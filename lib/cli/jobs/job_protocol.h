@@ -37,6 +37,7 @@ struct JobOrder {
   std::string origin = {};  // The job's file and line.
   int retries = 0;
   std::chrono::milliseconds retry_delay{0};
+  std::chrono::milliseconds max_retry_delay{0};
   int channel = -1;  // The socket to the scheduler. There is none for `jobs run`.
   // The limit before the scheduler raised it. select() fails with a higher one.
   int open_files = 0;

@@ -69,9 +69,12 @@ RunResult HeldRun::Run(const ChildPlan& plan, const RunLimits& limits) {
   return std::make_shared<Supervisor>(context_, lock_, policy_, report_)->Run(plan, limits);
 }
 
-bool HeldRun::AllowsStartAfter(std::chrono::milliseconds pause) const {
-  return !lock_.lost().stop_requested() && lock_.valid_for().count() > 0 &&
-         !report_.MaxHoldIsOver(pause);
+bool HeldRun::HasLock() const {
+  return !lock_.lost().stop_requested() && lock_.valid_for().count() > 0;
+}
+
+bool HeldRun::HasTimeAfter(std::chrono::milliseconds pause) const {
+  return !report_.MaxHoldIsOver(pause);
 }
 
 void HeldRun::Release(RunResult& result) {

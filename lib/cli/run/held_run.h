@@ -29,8 +29,9 @@ class HeldRun {
   // Blocks until the command has ended. The lock is kept.
   RunResult Run(const ChildPlan& plan, const RunLimits& limits);
 
-  // Returns whether the lock is held, and the --max-hold leaves time for a start after `pause`.
-  bool AllowsStartAfter(std::chrono::milliseconds pause) const;
+  bool HasLock() const;
+  // Returns whether the --max-hold leaves time for a start after `pause`.
+  bool HasTimeAfter(std::chrono::milliseconds pause) const;
 
   // Records the outcome, or that the job has not run, and releases the lock. A kept lock stays
   // for its kept time if the command has started. A signal that arrives meanwhile is noted in

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/remedies.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -24,6 +25,9 @@
 #include "cli/run/run_command.h"
 #include "cli/run/supervisor.h"
 #include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/client_access.h"
+#include "jobs/core/refused_run.h"
+#include "jobs/job_retries.h"
 #include "net/clock.h"
 
 namespace holdfast::cli {
@@ -31,6 +35,9 @@ namespace {
 
 // How long the log waits for the job's last output, if the reader is slow.
 constexpr std::chrono::seconds kOutputPatience{5};
+
+// A run that has just ended may have released its lock before its result is stored.
+constexpr std::chrono::seconds kTimeToStoreResult{1};
 
 std::chrono::milliseconds TimeSince(core::TimePoint time) {
   return std::chrono::floor<std::chrono::milliseconds>(net::Now() - time);
@@ -61,7 +68,7 @@ ExitStatus OnceRun::Run(const absl::Status& opened) {
   if (!requester_->syncs_job()) Sync(/*ended=*/nullptr);
   Obtained obtained = AcquireForRun(context_, run_, options_, requester_->verbosity());
   if (!obtained.lock.ok()) {
-    if (!requester_->syncs_job()) obtained.lock = RecordIfRefused(obtained.lock.status());
+    if (!requester_->syncs_job()) obtained = ExplainRefusal(std::move(obtained));
     return requester_->ReportNotObtained(obtained);
   }
   HeldRun hold(context_, *std::move(obtained.lock), PolicyFor(run_));
@@ -76,13 +83,10 @@ ExitStatus OnceRun::FailStart(const absl::Status& status) {
 }
 
 ExitStatus OnceRun::RunHolding(HeldRun& hold, ChildPlan plan) {
-  started_.nonce = std::string(hold.lock().token());
-  started_.run.fence = hold.lock().fence();
-  started_.run.may_repeat = hold.lock().may_repeat();
-  started_.run.owner = context_.owner();
+  NoteStart(hold.lock());
   DescribeLock(run_, hold.lock(), plan);
   if (run_.signal_command_only && order_.settings.is_shell_line) ReplaceShellByProgram(plan);
-  requester_->DescribeRun(started_.run.planned, plan);
+  requester_->DescribeRun(started_.scheduled_time(), plan);
   RunResult result = {.status = RelayOutput(plan)};
   plan.default_signals = DefaultSignals(context_, run_);
   if (result.status.ok()) result = RunTries(hold, plan);
@@ -92,23 +96,42 @@ ExitStatus OnceRun::RunHolding(HeldRun& hold, ChildPlan plan) {
   started_.run.outcome = result.outcome;
   started_.run.retries = tries_ - 1;
   started_.run.lock_lost = result.is_loss_ignored;
-  // The command's status of 0 would tell the caller that the job has done its work.
-  if (result.outcome == kOutcomeStopped) {
-    result.ending = {kExitSignal + result.stopped_by, result.stopped_by};
-    result.status = absl::CancelledError(absl::StrCat(
-        Printable(name()), ": the run counts as failed, because a signal has told it to stop"));
-  }
+  if (result.outcome == kOutcomeStopped && result.stopped_by != 0) NoteStop(result);
   Record();
   FlushOutput(result);
   if (!result.status.ok()) requester_->ReportRunError(result);
-  log_.WriteEnd(tries_, result, took_);
+  log_.WriteEnd(tries_, result, took_, MayBeRecovered(result));
   if (result.outcome == kOutcomeOk || order_.settings.on_failure.empty()) return result.ending;
-  if (result.interrupted) {
+  if (MayBeRecovered(result)) {
+    log_.WriteNotice("onFailure is not run, because a recovery may still finish the run");
+  } else if (result.interrupted) {
     log_.WriteNotice("onFailure is not run, because a signal is stopping holdfast");
   } else {
     OnFailure(result.outcome, FailureText(run_, result));
   }
   return result.ending;
+}
+
+void OnceRun::NoteStart(const Lock& lock) {
+  started_.nonce = std::string(lock.token());
+  if (is_recoverable()) started_.mark = lock.recovery();
+  started_.run.planned = detail::ClientAccess::RecordedTimeOf(lock);
+  started_.run.fence = lock.fence();
+  started_.run.may_repeat = lock.may_repeat();
+  started_.run.owner = context_.owner();
+}
+
+// The command's status may be 0, which would tell the caller that the job has done its work.
+void OnceRun::NoteStop(RunResult& result) const {
+  result.ending = {kExitSignal + result.stopped_by, result.stopped_by};
+  result.status = absl::CancelledError(absl::StrCat(
+      Printable(name()), ": the run counts as failed, because a signal has told it to stop"));
+  if (!MayBeRecovered(result)) return;
+  result.status = core::WithRemedies(result.status, {"The next call for this run will recover it"});
+}
+
+bool OnceRun::MayBeRecovered(const RunResult& result) const {
+  return core::IsInterruption(result.outcome) && started_.recovery() < options_.firing->recoveries;
 }
 
 RunResult OnceRun::RunTries(HeldRun& hold, const ChildPlan& plan) {
@@ -139,6 +162,7 @@ RunResult OnceRun::Try(HeldRun& hold, const ChildPlan& plan) {
     if (tries_ == 1) requester_->ReportRun(started_);
   };
   RunResult result = hold.Run(plan, {.signal_command_only = run_.signal_command_only,
+                                     .is_recoverable = is_recoverable(),
                                      .timeout = order_.settings.timeout,
                                      .on_started = on_started});
   took_ = TimeSince(began_);
@@ -152,26 +176,37 @@ RunResult OnceRun::Try(HeldRun& hold, const ChildPlan& plan) {
 // Returns whether the command is to be tried again.
 bool OnceRun::AwaitRetry(const HeldRun& hold, RunResult& result) {
   if (result.outcome == kOutcomeOk || result.lost || tries_ > order_.retries) return false;
-  const auto obstacle = [&](std::chrono::milliseconds pause) -> std::string {
-    if (result.interrupted) return "a signal is stopping holdfast";
-    if (requester_->HasStopped()) return "the scheduler has stopped";
-    if (hold.AllowsStartAfter(pause)) return "";
-    return hold.lock().lost().stop_requested() ? "the lock is lost" : "maxHold leaves no time";
-  };
-  std::string why_not = obstacle(order_.retry_delay);
-  if (why_not.empty()) {
+  const std::chrono::milliseconds pause =
+      detail::PauseBeforeRetry(tries_, order_.retry_delay, order_.max_retry_delay);
+  std::optional<RetryObstacle> obstacle = FindRetryObstacle(hold, result, pause);
+  if (!obstacle) {
     const std::chrono::milliseconds took = TimeSince(try_began_);
     FlushOutput(result);
-    log_.WriteRetry(tries_, result, took);
-    const auto is_over = [&] { return result.interrupted || !hold.AllowsStartAfter({}); };
-    if (AwaitInput(context_, order_.channel, order_.retry_delay, is_over) != 0) {
-      result.interrupted = true;
-    }
-    why_not = obstacle({});
+    log_.WriteRetry(tries_, result, took, pause);
+    const auto is_over = [&] {
+      return result.interrupted || !hold.HasLock() || !hold.HasTimeAfter({});
+    };
+    if (AwaitInput(context_, order_.channel, pause, is_over) != 0) result.interrupted = true;
+    obstacle = FindRetryObstacle(hold, result, {});
   }
-  if (why_not.empty()) return true;
-  log_.WriteNoRetry(why_not);
+  if (!obstacle) return true;
+  log_.WriteNoRetry(obstacle->reason);
+  // The retry might have succeeded, so the last try's failure is not the result of the run.
+  if (is_recoverable() && obstacle->interruption != nullptr) {
+    result.outcome = obstacle->interruption;
+    result.lost = result.outcome == kOutcomeLost;
+  }
   return false;
+}
+
+std::optional<OnceRun::RetryObstacle> OnceRun::FindRetryObstacle(const HeldRun& hold,
+                                                                 const RunResult& result,
+                                                                 std::chrono::milliseconds pause) {
+  if (!hold.HasTimeAfter(pause)) return RetryObstacle{"maxHold leaves no time"};
+  if (result.interrupted) return RetryObstacle{"a signal is stopping holdfast", kOutcomeStopped};
+  if (requester_->HasStopped()) return RetryObstacle{"the scheduler has stopped", kOutcomeStopped};
+  if (!hold.HasLock()) return RetryObstacle{"the lock is lost", kOutcomeLost};
+  return std::nullopt;
 }
 
 void OnceRun::Record() {
@@ -187,6 +222,20 @@ void OnceRun::Sync(const core::StartedRun* ended) {
     detail::JobCalls::SyncJob(context_.client(), name(), ended, done);
   };
   context_.Await(sync).IgnoreError();
+}
+
+// Adds what the job's history knows. The result shows a dead run only if two reads agree on that.
+Obtained OnceRun::ExplainRefusal(Obtained refused) {
+  const absl::Status refusal = refused.lock.status();
+  const absl::Status first = RecordIfRefused(refusal);
+  if (!core::ShowsDeadRun(first)) return {first, refused.signal};
+  if (const int signal = AwaitInput(context_, -1, kTimeToStoreResult); signal != 0) {
+    return {absl::CancelledError(), signal};
+  }
+  const absl::Status second = RecordIfRefused(refusal);
+  if (!GetFailure(second).value_or(Failure()).outcome.empty()) return {second};
+  // The second read has learned nothing, so the result stays unknown.
+  return {MakeError(name(), GetFailure(first).value_or(Failure()))};
 }
 
 absl::Status OnceRun::RecordIfRefused(const absl::Status& failure) {
@@ -230,8 +279,10 @@ void OnceRun::OnFailure(const std::string& outcome, const std::string& reason) {
     if (!CheckDirectory(*plan).ok()) plan->dir = "/";
     plan->input.clear();
     plan->default_signals = DefaultSignals(context_, run_);
+    const std::string recovery = absl::StrCat(started_.recovery());
     plan->environment.insert(plan->environment.end(), {{"HOLDFAST_NAME", name()},
                                                        {"HOLDFAST_INSTANT", InstantText(run_)},
+                                                       {"HOLDFAST_RECOVERY", recovery},
                                                        {"HOLDFAST_RESULT", outcome},
                                                        {"HOLDFAST_REASON", Printable(reason)}});
     status = RunFailureHook(context_, *plan);

@@ -28,15 +28,29 @@ class OnceRun {
   ExitStatus Run(const absl::Status& opened);
 
  private:
+  // What keeps a failed command from being tried again.
+  struct RetryObstacle {
+    const char* reason;
+    const char* interruption =
+        nullptr;  // The outcome of a run with recoveries, unless it is final.
+  };
+
   const std::string& name() const { return run_.names.front(); }
+  bool is_recoverable() const { return options_.firing->recoveries > 0; }
 
   ExitStatus FailStart(const absl::Status& status);
   ExitStatus RunHolding(HeldRun& hold, ChildPlan plan);
+  void NoteStart(const Lock& lock);
+  void NoteStop(RunResult& result) const;
+  bool MayBeRecovered(const RunResult& result) const;
   RunResult RunTries(HeldRun& hold, const ChildPlan& plan);
   RunResult Try(HeldRun& hold, const ChildPlan& plan);
   bool AwaitRetry(const HeldRun& hold, RunResult& result);
+  std::optional<RetryObstacle> FindRetryObstacle(const HeldRun& hold, const RunResult& result,
+                                                 std::chrono::milliseconds pause);
   void Record();
   void Sync(const core::StartedRun* ended);
+  Obtained ExplainRefusal(Obtained refused);
   absl::Status RecordIfRefused(const absl::Status& failure);
 
   absl::Status RelayOutput(ChildPlan& plan);

@@ -146,11 +146,10 @@ absl::StatusOr<std::optional<JobRecord>> JobInProgress(const RunCommand& run,
   return in_progress ? std::optional(found.job) : std::nullopt;
 }
 
-// Whether the `holdfast run` that holds the job's lock, above this process, has this --max-hold.
-bool JobHasMaxHold(const std::string& planned, std::chrono::milliseconds max_hold) {
-  const std::string limit = absl::StrCat("--max-hold=", max_hold.count(), "ms");
+// Whether the `holdfast run` that holds the job's lock, above this process, has this argument.
+bool JobHasFlag(const std::string& planned, const std::string& flag) {
   for (pid_t pid = ReadStat(SelfInProc()).parent; pid > 0; pid = ReadStat(pid).parent) {
-    if (IsRunOf(pid, planned)) return WasStartedWith(pid, limit);
+    if (IsRunOf(pid, planned)) return WasStartedWith(pid, flag);
   }
   return false;
 }
@@ -185,8 +184,16 @@ absl::Status JoinScheduledRun(RunCommand& run) {
         ", because --once-per has no effect within the job's own run; change its schedule"));
   }
   // A call inside of a script is not seen when the jobs file is read.
-  if (run.max_hold.count() > 0 && !JobHasMaxHold(planned, run.max_hold)) {
+  const std::string max_hold = absl::StrCat("--max-hold=", run.max_hold.count(), "ms");
+  if (run.max_hold.count() > 0 && !JobHasFlag(planned, max_hold)) {
     PrintStderr("warning: --max-hold has no effect within the job's own run; set its maxHold");
+  }
+  const int recoveries = run.recoveries.value_or(0);
+  // A run of `jobs run` has no recoveries, whatever the job's file says.
+  const bool is_scheduled = job->runs.front().trigger == Trigger::kSchedule;
+  if (recoveries > 0 && is_scheduled &&
+      !JobHasFlag(planned, absl::StrCat("--recoveries=", recoveries))) {
+    PrintStderr("warning: --recoveries has no effect within the job's own run; set its recoveries");
   }
   if (run.signal_command_only) {
     PrintStderr(

@@ -21,21 +21,46 @@
 #include "cli/run/own_job.h"
 #include "holdfast/errors.h"
 #include "jobs/core/job_nodes.h"
+#include "jobs/core/refused_run.h"
 
 namespace holdfast::cli {
 namespace {
+
+// Whether somebody else than a start of this very run holds the job's lock.
+bool IsHeldUpByOther(const absl::Status& status) {
+  return IsHeldByOther(status) && !IsUnfinishedRun(status);
+}
 
 // Returns whether the run is skipped as a matter of routine. With --once-at or --overlap=queue, a
 // held lock is not routine, because no host has run the job for this time.
 bool IsRoutine(const RunCommand& run, const absl::Status& status) {
   return IsAlreadyRun(status) ||
-         (run.once_per && run.overlap == Overlap::kSkip && IsHeldByOther(status));
+         (run.once_per && run.overlap == Overlap::kSkip && IsHeldUpByOther(status));
 }
 
-// Whether the refused run has already taken place, and is known to have failed.
-bool HasFailedBefore(const Failure& refusal) {
-  return !core::IsSuccess(refusal.outcome) && refusal.outcome != kOutcomeOvertaken &&
-         refusal.outcome != kOutcomeUnknown;
+// Whether the refused run has already started, and is known to have failed or died.
+bool HasFailedBefore(const absl::Status& refusal) {
+  if (!IsAlreadyRun(refusal)) return false;
+  if (core::ShowsDeadRun(refusal)) return true;
+  const std::string outcome = GetFailure(refusal).value_or(Failure()).outcome;
+  return !core::IsSuccess(outcome) && outcome != kOutcomeOvertaken && outcome != kOutcomeUnknown;
+}
+
+ExitStatus ReportEarlierFailure(const RunCommand& run, const absl::Status& refusal) {
+  Failure shown = GetFailure(refusal).value_or(Failure());
+  shown.votes.clear();
+  const bool has_died = core::ShowsDeadRun(refusal);
+  const bool has_recoveries = run.recoveries.value_or(0) > 0;
+  if (has_recoveries && (has_died || core::IsInterruption(shown.outcome))) {
+    shown.summary += "; no further recovery is possible";
+  }
+  core::Remedies remedies = {"`holdfast jobs history` shows the job's runs"};
+  if (has_died && !has_recoveries) {
+    remedies.emplace_back(
+        "If the work is safe to repeat, --recoveries lets a retry finish such a run");
+  }
+  const absl::Status error = core::WithRemedies(MakeError(run.names.front(), shown), remedies);
+  return ReportError(error, kExitFlaws, run.common.json);
 }
 
 ExitStatus ReportNotRun(const RunCommand& run, const absl::Status& status, const std::string& why,
@@ -67,14 +92,8 @@ ExitStatus ReportRefusal(CommandContext& context, const RunCommand& run, const O
                          const char* unknown_run) {
   const absl::Status& status = obtained.lock.status();
   const Failure failure = GetFailure(status).value_or(Failure());
-  // Kubernetes and systemd start a failed job again, and would take a status of 0 for a recovery.
-  if (HasFailedBefore(failure)) {
-    Failure shown = failure;
-    shown.votes.clear();
-    const absl::Status error = core::WithRemedies(MakeError(run.names.front(), shown),
-                                                  {"`holdfast jobs history` shows the job's runs"});
-    return ReportError(error, kExitFlaws, run.common.json);
-  }
+  // Kubernetes and systemd start a failed job again, and would take a status of 0 for a success.
+  if (HasFailedBefore(status)) return ReportEarlierFailure(run, status);
   if (IsRoutine(run, status)) {
     // A key without a holder is another program's, and may keep the job from ever running.
     const bool is_foreign = IsHeldByOther(status) && failure.holder.empty();
@@ -201,7 +220,7 @@ class CommandLineRequester : public Requester {
     return true;
   }
   ExitStatus ReportNotObtained(const Obtained& obtained) override {
-    if (run_.once_per && IsHeldByOther(obtained.lock.status())) WarnOfLongRun(context_, run_);
+    if (run_.once_per && IsHeldUpByOther(obtained.lock.status())) WarnOfLongRun(context_, run_);
     return ReportRefusal(context_, run_, obtained, "--unknown run");
   }
   bool ConfirmStart(HeldRun& /*hold*/) override {

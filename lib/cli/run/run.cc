@@ -130,6 +130,23 @@ absl::Status CheckJobFlags(const RunCommand& run) {
                     " for timers that fire together, or -n --keep-for for calls at any time")});
 }
 
+absl::Status CheckRecoveriesFlag(const RunCommand& run) {
+  if (!run.recoveries) return absl::OkStatus();
+  if (!run.is_once()) {
+    return core::InvalidArgument("--recoveries applies only to jobs",
+                                 {"Add --once-per or --once-at, or omit --recoveries"});
+  }
+  const bool may_overlap = run.overlap == Overlap::kAllow;
+  const bool may_run_without_lock = may_overlap || run.on_lost == OnLost::kIgnore;
+  if (*run.recoveries == 0 || !may_run_without_lock) return absl::OkStatus();
+  const char* const flag = may_overlap ? "--overlap allow" : "--on-lost ignore";
+  return core::InvalidArgument(
+      absl::StrCat("--recoveries and ", flag,
+                   " cannot be used together, because a run that continues without its lock would "
+                   "count as interrupted"),
+      {absl::StrCat("Omit ", flag, " or --recoveries")});
+}
+
 // The times of a scheduler are not the user's mistake, so the scheduler reports them itself.
 absl::Status CheckAgeOfScheduledTime(const RunCommand& run) {
   if (!run.once_at || run.order) return absl::OkStatus();
@@ -145,6 +162,7 @@ absl::Status CheckAgeOfScheduledTime(const RunCommand& run) {
 absl::Status CheckRun(const RunCommand& run, const std::string& name) {
   RETURN_IF_ERROR(CheckNamesAndCommand(run, name));
   RETURN_IF_ERROR(CheckJobFlags(run));
+  RETURN_IF_ERROR(CheckRecoveriesFlag(run));
   RETURN_IF_ERROR(CheckAgeOfScheduledTime(run));
   return CheckLockFlags(run.wait, run.names.size());
 }
@@ -341,6 +359,12 @@ void AddOnceOptions(CLI::App& app, RunCommand& run) {
          "If a restart or failover may have erased the record of a job's run: skip (default), or "
          "run and risk a repeat")
       ->type_name("POLICY:skip|run");
+  app.add_option_function<int>(
+         "--recoveries", [&run](int count) { run.recoveries = count; },
+         "With --once-per or --once-at, how many times an interrupted run may be started again, up "
+         "to 10 (default: 0). The work must be safe to repeat")
+      ->type_name("N")
+      ->check(CLI::Range(0, core::kMaxRecoveries).description(""));
   app.add_option_function<std::string>(
          "--catch-up-to",
          [&run](const std::string& text) { run.catch_up_to = ParseInstant("--catch-up-to", text); },

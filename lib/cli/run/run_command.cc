@@ -31,7 +31,9 @@ void SetFiring(const RunCommand& run, AcquireOptions& options) {
   };
   Firing firing = {.overlap = run.overlap,
                    .unknown = run.unknown.value_or(Unknown::kSkip),
-                   .trigger = TriggerOf(run)};
+                   .trigger = TriggerOf(run),
+                   .recoveries = run.recoveries.value_or(0),
+                   .waits_for_result = !run.is_scheduled()};
   if (run.once_at) {
     firing.instant = in_ms(*run.once_at);
   } else {
@@ -130,6 +132,8 @@ void DescribeLock(const RunCommand& run, const Lock& lock, ChildPlan& plan) {
     variables.emplace_back("HOLDFAST_MAX_HOLDERS", absl::StrCat(run.wait.sharing.max_holders));
   }
   if (run.once_at) variables.emplace_back("HOLDFAST_INSTANT", InstantText(run));
+  // A job without recoveries sets it too, or its command would inherit the number of an outer job.
+  if (run.is_once()) variables.emplace_back("HOLDFAST_RECOVERY", absl::StrCat(lock.recovery()));
 }
 
 std::vector<int> DefaultSignals(CommandContext& context, const RunCommand& run) {

@@ -40,6 +40,7 @@ struct RunCommand {
   std::optional<absl::Time> catch_up_to;
   Overlap overlap = Overlap::kSkip;
   bool has_overlap_flag = false;
+  std::optional<int> recoveries;
   std::optional<Unknown> unknown;    // Without the flag, it comes from the configuration.
   std::optional<std::string> token;  // The lock with this release token is taken over.
   std::vector<std::string> names;

@@ -10,7 +10,9 @@ namespace holdfast::cli {
 
 std::string FailureText(const RunCommand& run, const RunResult& result) {
   if (result.outcome == kOutcomeLost) return "its lock was lost";
-  if (result.outcome == kOutcomeStopped) return "its command was told to stop";
+  if (result.outcome == kOutcomeStopped) {
+    return result.stopped_by != 0 ? "its command was told to stop" : "a shutdown has cut it short";
+  }
   if (result.outcome == kOutcomeMaxHold) {
     return absl::StrCat("its maxHold of ", core::FormatDuration(run.max_hold), " was over");
   }
@@ -30,6 +32,10 @@ void RunLog::WriteStart(int try_number) {
   if (log_ == nullptr) return;
   const JobOrder& order = *run_.order;
   std::string text = order.late ? "started late" : "started";
+  if (started_.recovery() > 0) {
+    text = absl::StrCat("started again (recovery ", started_.recovery(), " of ",
+                        run_.recoveries.value_or(0), ")");
+  }
   if (started_.run.may_repeat) text += ", and may be a repeat";
   if (try_number > 1) {
     text = absl::StrCat("started again (try ", try_number, " of ", order.retries + 1, ")");
@@ -41,47 +47,57 @@ void RunLog::WriteStart(int try_number) {
   absl::StrAppend(&text, " (command: ", core::Printable(command), ")");
   WriteOfRun("start", text,
              {{"try", try_number},
+              {"recovery", started_.recovery()},
               {"late", order.late},
               {"fence", started_.run.fence},
               {"command", command}});
 }
 
-void RunLog::WriteRetry(int try_number, const RunResult& result, std::chrono::milliseconds took) {
+void RunLog::WriteRetry(int try_number, const RunResult& result, std::chrono::milliseconds took,
+                        std::chrono::milliseconds pause) {
   if (log_ == nullptr) return;
   const JobOrder& order = *run_.order;
-  const std::string text =
-      absl::StrCat("failed: ", FailureText(run_, result), " (took ", core::FormatDuration(took),
-                   "); try ", try_number + 1, " of ", order.retries + 1, " follows in ",
-                   core::FormatDuration(order.retry_delay));
-  WriteOfRun("retry", text,
-             {{"try", try_number}, {"result", result.outcome}, {"duration_ms", took.count()}});
+  const std::string text = absl::StrCat(
+      "failed: ", FailureText(run_, result), " (took ", core::FormatDuration(took), "); try ",
+      try_number + 1, " of ", order.retries + 1, " follows in ", core::FormatDuration(pause));
+  WriteOfRun("retry", text, FieldsOfResult(try_number, result, took));
 }
 
 void RunLog::WriteNoRetry(const std::string& reason) {
   WriteOfRun("notice", "is not retried, because " + reason);
 }
 
-void RunLog::WriteEnd(int tries, const RunResult& result, std::chrono::milliseconds took) {
+void RunLog::WriteEnd(int tries, const RunResult& result, std::chrono::milliseconds took,
+                      bool may_be_recovered) {
   std::string text = "succeeded";
-  if (result.outcome != kOutcomeOk) text = "failed: " + FailureText(run_, result);
+  if (result.outcome != kOutcomeOk) {
+    text = (may_be_recovered ? "was interrupted: " : "failed: ") + FailureText(run_, result);
+  }
   absl::StrAppend(&text, " (took ", core::FormatDuration(took),
                   tries > 1 ? absl::StrCat(", ", tries, " tries)") : ")");
-  WriteOfRun("end", text,
-             {{"try", tries}, {"result", result.outcome}, {"duration_ms", took.count()}});
+  WriteOfRun("end", text, FieldsOfResult(tries, result, took));
 }
 
 void RunLog::WriteFailedHook(const absl::Status& error) {
   if (log_ == nullptr) return;
   log_->Write("hook_failed", name(), absl::StrCat("onFailure failed: ", error.message()),
-              {{"planned", InUtc(started_.run.planned)}});
+              {{"planned", InUtc(started_.scheduled_time())}});
 }
 
 void RunLog::WriteNotice(const std::string& text) {
   if (log_ != nullptr) log_->Write("notice", name(), text);
 }
 
+JobLog::Fields RunLog::FieldsOfResult(int try_number, const RunResult& result,
+                                      std::chrono::milliseconds took) const {
+  return {{"try", try_number},
+          {"recovery", started_.recovery()},
+          {"result", result.outcome},
+          {"duration_ms", took.count()}};
+}
+
 void RunLog::WriteOfRun(const char* event, const std::string& text, const JobLog::Fields& fields) {
-  if (log_ != nullptr) log_->WriteOfRun(event, name(), started_.run.planned, text, fields);
+  if (log_ != nullptr) log_->WriteOfRun(event, name(), started_.scheduled_time(), text, fields);
 }
 
 }  // namespace holdfast::cli

@@ -24,15 +24,19 @@ class RunLog {
 
   void WriteFailedStart(const std::string& reason);
   void WriteStart(int try_number);
-  // The try has failed, and another one follows.
-  void WriteRetry(int try_number, const RunResult& result, std::chrono::milliseconds took);
+  // The try has failed, and another one follows after `pause`.
+  void WriteRetry(int try_number, const RunResult& result, std::chrono::milliseconds took,
+                  std::chrono::milliseconds pause);
   void WriteNoRetry(const std::string& reason);
-  void WriteEnd(int tries, const RunResult& result, std::chrono::milliseconds took);
+  void WriteEnd(int tries, const RunResult& result, std::chrono::milliseconds took,
+                bool may_be_recovered);
   void WriteFailedHook(const absl::Status& error);
   void WriteNotice(const std::string& text);
 
  private:
   const std::string& name() const { return run_.names.front(); }
+  JobLog::Fields FieldsOfResult(int try_number, const RunResult& result,
+                                std::chrono::milliseconds took) const;
   void WriteOfRun(const char* event, const std::string& text,
                   const JobLog::Fields& fields = JobLog::Fields::object());
 

@@ -56,6 +56,7 @@ Supervisor::Supervisor(CommandContext& context, Lock& lock, const LossPolicy& po
 RunResult Supervisor::Run(const ChildPlan& plan, const RunLimits& limits) {
   leftovers_ = limits.leftovers;
   signal_command_only_ = limits.signal_command_only;
+  is_recoverable_ = limits.is_recoverable;
   context_.signals().OnSignal(
       [self = shared_from_this()](int signal) { self->OnSignal(signal, false); });
   context_.signals().Catch({SIGCHLD, SIGTSTP, SIGCONT});
@@ -120,8 +121,9 @@ RunResult Supervisor::Finish() {
   }
   RunResult result;
   result.lost = stopping_ || refusal_told_ == Refusal::kLostTheLock;
-  core::RunEnd end = {.was_told_to_stop = stopped_by_ != 0,
-                      .loss_replaces = core::LossReplaces::kAnyResult};
+  core::RunEnd end = {.was_told_to_stop = WasToldToStop(),
+                      .loss_replaces = core::LossReplaces::kAnyResult,
+                      .is_recoverable = is_recoverable_};
   core::Loss loss = core::Loss::kNone;
   if (result.lost) {
     AwaitVotes();
@@ -142,6 +144,13 @@ RunResult Supervisor::Finish() {
   result.interrupted = interrupted_;
   result.is_final = is_final_ || interrupted_;
   return result;
+}
+
+bool Supervisor::WasToldToStop() const {
+  if (timed_out_) return false;  // A timeout is final, even during a shutdown.
+  if (stopped_by_ != 0) return true;
+  // Ctrl-C reaches only the command, and SIGHUP proves to be a stop only when it ends the command.
+  return interrupted_ && ending_ && ending_->exit_code != 0;
 }
 
 void Supervisor::OnSignal(int signal, bool by_watchdog) {

@@ -87,6 +87,7 @@ struct RunLimits {
   Leftovers leftovers = Leftovers::kKeep;
   // Signals go to the command's first process. After a request to stop, the others are awaited.
   bool signal_command_only = false;
+  bool is_recoverable = false;            // The command is that of a job with recoveries.
   std::chrono::milliseconds timeout{0};   // Then SIGTERM, and SIGKILL after the grace. 0: none.
   std::function<void()> on_started = {};  // Called after a successful exec.
 };
@@ -109,6 +110,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void ListenToWatchdog();
   void ListenToLoss();
   RunResult Finish();
+  bool WasToldToStop() const;
 
   void OnSignal(int signal, bool by_watchdog);
   void PassOn(int signal);
@@ -166,6 +168,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   Refusal refusal_told_ = Refusal::kNone;
   int stopped_by_ = 0;  // See RunResult.
   bool signal_command_only_ = false;
+  bool is_recoverable_ = false;
   bool stop_requested_ = false;  // A signal has come that may have asked the command to end.
   bool awaits_rest_ = false;     // The first process has ended, and the others finish their work.
   bool remains_told_ = false;

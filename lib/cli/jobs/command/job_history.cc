@@ -79,7 +79,8 @@ std::string KeptOutputText(const JobRecord& job) {
   std::string text;
   for (const JobRecord::Run& run : job.runs) {
     if (run.output.empty()) continue;
-    absl::StrAppend(&text, "\nstderr of the run of ", ClockText(run.planned), ":\n");
+    absl::StrAppend(&text, "\nstderr of the run of ", ClockText(run.planned), RecoveryNote(run),
+                    ":\n");
     for (absl::string_view line : absl::StrSplit(absl::StripSuffix(run.output, "\n"), '\n')) {
       line = absl::StripSuffix(line, "\r");
       const std::string without_tabs = absl::StrReplaceAll(line, {{"\t", "    "}});

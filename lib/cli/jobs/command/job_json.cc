@@ -32,6 +32,7 @@ JobJson PastRunAsJson(const JobRecord::Run& run, JobOutcome::Kind kind) {
           {"repeat_of", TimeOrNull(run.repeat_of)},
           {"output", run.output.empty() ? JobJson() : JobJson(run.output)},
           {"retries", run.retries},
+          {"recovery", run.recovery},
           {"lock_lost", run.lock_lost}};
 }
 
@@ -53,6 +54,7 @@ JobJson JobOutcomeAsJson(const JobOutcome& outcome) {
                   {"last", InUtc(outcome.last)},
                   {"outcome", OutcomeWord(outcome)}};
   if (outcome.run) json["result"] = RunResultText(*outcome.run, outcome.kind);
+  if (outcome.run && outcome.run->recovery > 0) json["recovery"] = outcome.run->recovery;
   if (outcome.run && outcome.run->lock_lost) json["lock_lost"] = true;
   if (outcome.gap) json["reason"] = outcome.gap->reason;
   if (const auto& acknowledgement = outcome.acknowledgement) {

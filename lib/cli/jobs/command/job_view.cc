@@ -43,6 +43,7 @@ std::string DetailedRunText(const JobRecord& job, const JobRecord::Run& run,
   if (run.retries > 0) {
     absl::StrAppend(&text, " after ", run.retries, run.retries == 1 ? " retry" : " retries");
   }
+  text += RecoveryNote(run);
   if (run.trigger == Trigger::kRepeat) {
     text += run.repeat_of ? " (repeat of " + ClockText(*run.repeat_of) + ")" : " (repeat)";
   }
@@ -150,6 +151,10 @@ std::string RunResultText(const JobRecord::Run& run, JobOutcome::Kind kind) {
   if (run.ended) return run.outcome.empty() ? "ended" : Printable(run.outcome);
   // Without a lock, nothing shows whether the host is still alive.
   return kind == JobOutcome::Kind::kRunning && !run.overlaps ? "runs" : "end unknown";
+}
+
+std::string RecoveryNote(const JobRecord::Run& run) {
+  return run.recovery > 0 ? absl::StrCat(" (recovery ", run.recovery, ")") : "";
 }
 
 std::string OutcomeResultText(const JobRecord& job, const JobOutcome& outcome) {

@@ -50,6 +50,8 @@ std::string LastRunText(const JobView& view);
 const char* OutcomeWord(const JobOutcome& outcome);
 // Returns the printable result of a run: "ok", "exit 3", "runs" and so on.
 std::string RunResultText(const JobRecord::Run& run, JobOutcome::Kind kind);
+// Returns " (recovery 1)", or "" for the first start of a run.
+std::string RecoveryNote(const JobRecord::Run& run);
 // Returns the cells of the columns RESULT and TOOK.
 std::string OutcomeResultText(const JobRecord& job, const JobOutcome& outcome);
 std::string TookText(const JobOutcome& outcome);

@@ -24,6 +24,7 @@
 #include "cli/jobs/file/files.h"
 #include "config/exclude.h"
 #include "jobs/cron/zone.h"
+#include "jobs/job_retries.h"
 #include "lock/core/admission/lock_timing.h"
 #include "net/system.h"
 
@@ -106,7 +107,11 @@ std::chrono::milliseconds TimeLimitOf(const Job& job) {
   if (job.settings.timeout.count() == 0) return options.max_run;
   const auto attempt =
       job.settings.timeout + job.settings.grace.value_or(core::kLongestDefaultGrace);
-  const auto all_attempts = attempt + options.retries * (options.retry_delay + attempt);
+  std::chrono::milliseconds all_attempts = attempt;
+  for (int retry = 1; retry <= options.retries; ++retry) {
+    all_attempts += detail::PauseBeforeRetry(retry, options.retry_delay, options.max_retry_delay);
+    all_attempts += attempt;
+  }
   return options.max_run.count() > 0 ? std::min(all_attempts, options.max_run) : all_attempts;
 }
 
@@ -405,7 +410,7 @@ void SchedulerDaemon::OnRunElsewhere(const std::string& job, const JobRecord::Ru
   CountEvent(job, JobEvent::Kind::kElsewhere);
   if (!options_.verbose) return;
   log_.WriteOfRun("elsewhere", job, run.planned, "was started by " + run.owner,
-                  {{"owner", run.owner}});
+                  {{"owner", run.owner}, {"recovery", run.recovery}});
 }
 
 void SchedulerDaemon::OnGap(const std::string& job, const core::JobGap& gap,

@@ -21,7 +21,7 @@ namespace {
 constexpr char kThisProgram[] = "/proc/self/exe";
 
 std::vector<std::string> WordsFor(const Job& job, JobRecord::Time planned,
-                                  std::chrono::milliseconds wait, Overlap overlap) {
+                                  std::chrono::milliseconds wait, Overlap overlap, int recoveries) {
   std::vector<std::string> words = {"holdfast", "run", "--once-at=" + InUtc(planned)};
   const auto add_time = [&words](const char* flag, std::chrono::milliseconds time) {
     if (time.count() > 0) words.push_back(absl::StrCat(flag, "=", time.count(), "ms"));
@@ -30,6 +30,7 @@ std::vector<std::string> WordsFor(const Job& job, JobRecord::Time planned,
   if (overlap == Overlap::kAllow) words.emplace_back("--overlap=allow");
   // Even "skip" is passed, because the job's file may override the configuration with it.
   words.emplace_back(job.options.unknown == Unknown::kRun ? "--unknown=run" : "--unknown=skip");
+  if (recoveries > 0) words.push_back(absl::StrCat("--recoveries=", recoveries));
   add_time("--ttl", job.options.ttl);
   add_time("--max-hold", job.options.max_run);
   add_time("--wait", wait);
@@ -44,6 +45,7 @@ std::vector<std::string> EnvironmentFor(const Job& job, JobOrder order,
   order.origin = OriginOf(job);
   order.retries = job.options.retries;
   order.retry_delay = job.options.retry_delay;
+  order.max_retry_delay = job.options.max_retry_delay;
   order.json = common.json;
   std::vector<std::string> entries = {OrderVariable(order, common)};
   for (char** entry = environ; *entry != nullptr; ++entry) entries.emplace_back(*entry);
@@ -60,7 +62,8 @@ absl::StatusOr<pid_t> SpawnJob(const Job& job, const core::JobAttempt& attempt, 
                                const CommonOptions& common) {
   // The scheduler does the waiting for a previous run.
   const Overlap overlap = job.options.overlap == Overlap::kAllow ? Overlap::kAllow : Overlap::kSkip;
-  std::vector<std::string> words = WordsFor(job, attempt.planned, attempt.wait, overlap);
+  std::vector<std::string> words =
+      WordsFor(job, attempt.planned, attempt.wait, overlap, job.options.recoveries);
   const int channel = order.channel;
   std::vector<std::string> environment = EnvironmentFor(job, std::move(order), common);
   posix_spawnattr_t attributes;
@@ -85,7 +88,8 @@ absl::StatusOr<pid_t> SpawnJob(const Job& job, const core::JobAttempt& attempt, 
 
 absl::Status ExecJobNow(const Job& job, JobRecord::Time now, const CommonOptions& common,
                         std::optional<JobRecord::Time> repeat_of) {
-  std::vector<std::string> words = WordsFor(job, now, {}, job.options.overlap);
+  // The schedulers recover only their own runs.
+  std::vector<std::string> words = WordsFor(job, now, {}, job.options.overlap, /*recoveries=*/0);
   std::vector<std::string> environment = EnvironmentFor(job, {.repeat_of = repeat_of}, common);
   FinishStderr();
   execve(kThisProgram, PointersTo(words).data(), PointersTo(environment).data());

@@ -100,6 +100,8 @@ nlohmann::ordered_json PreviewAsJson(const Job& job, sys_seconds now) {
           {"timeout_ms", time(settings.timeout)},
           {"retries", options.retries},
           {"retry_delay_ms", options.retry_delay.count()},
+          {"max_retry_delay_ms", time(options.max_retry_delay)},
+          {"recoveries", options.recoveries},
           {"on_lost", settings.on_lost.empty() ? "term" : settings.on_lost},
           {"grace_ms", settings.grace ? Json(settings.grace->count()) : Json()},
           {"on_failure", settings.on_failure.empty() ? Json() : Json(settings.on_failure)},
@@ -159,6 +161,8 @@ std::vector<std::string> ChangedSettings(const Job& job) {
   add_time("timeout", settings.timeout);
   if (options.retries != usual.retries) add("retries", absl::StrCat(options.retries));
   add_time("retryDelay", options.retry_delay, usual.retry_delay);
+  add_time("maxRetryDelay", options.max_retry_delay);
+  if (options.recoveries != usual.recoveries) add("recoveries", absl::StrCat(options.recoveries));
   add("onLost", settings.on_lost);
   if (settings.grace) add_time("grace", *settings.grace, milliseconds(-1));
   if (settings.signal_command_only) add("signalCommandOnly", "true");

@@ -4,12 +4,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/remedies.h"
 #include "base/time.h"
 #include "cli/jobs/file/crontab_hints.h"
 #include "cli/jobs/file/job_zones.h"
 #include "config/choices.h"
 #include "holdfast/detail/ttl.h"
 #include "holdfast/options.h"
+#include "jobs/job_retries.h"
 #include "lock/core/limits.h"
 
 namespace holdfast::cli {
@@ -201,11 +203,15 @@ Reading ToSpread(seconds& to, SpreadFractions fractions) {
   };
 }
 
-// Reports at the job's key, or at the job if it has inherited the key.
+// Returns the job's key, or the job if it has inherited the key.
+const ConfigValue& PlaceOfKey(const ConfigValue& map, const char* key) {
+  const ConfigValue* const own = map.Find(key);
+  return own != nullptr ? *own : map;
+}
+
 void ReportKey(const ConfigValue& map, const char* key, const std::string& why,
                ConfigReader& reader) {
-  const ConfigValue* const own = map.Find(key);
-  reader.Report(own != nullptr ? *own : map, own != nullptr ? why : absl::StrCat(key, ": ", why));
+  reader.Report(PlaceOfKey(map, key), map.Has(key) ? why : absl::StrCat(key, ": ", why));
 }
 
 // Returns the TTL that the job's lock gets, unless the configuration sets one.
@@ -240,6 +246,19 @@ void WarnOfConfiguredTtl(const ConfigValue& map, const JobEntry& entry, ConfigRe
                                   WithUnit(ttl), "); give the job a longer ttl"));
 }
 
+absl::Status CheckRecoveriesOfJob(const JobEntry& entry) {
+  const JobOptions& options = entry.options;
+  absl::Status status = core::CheckRecoveries(options.recoveries, options.overlap);
+  if (options.recoveries > 0 && entry.settings.on_lost == "ignore") {
+    status.Update(core::InvalidArgument(
+        "`recoveries` cannot be used if `onLost` is ignore, because a run that continues without "
+        "its lock would count as interrupted",
+        {"Set `onLost` to term or kill"}));
+  }
+  if (status.ok()) return status;
+  return core::WithRemedies(status, {"To do without recovery, set the job's `recoveries` to 0"});
+}
+
 void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& reader) {
   if (const absl::Status name = core::CheckName(map.key); !name.ok()) {
     reader.Report(map, config::MessageOf(name));
@@ -261,6 +280,10 @@ void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& 
                            "), so that the command is dead before the lock expires; raise the ttl"),
               reader);
   }
+  reader.Report(
+      PlaceOfKey(map, "retryDelay"),
+      detail::CheckRetryDelays(entry.options, {"retryDelay", "maxRetryDelay", "maxHold"}));
+  reader.Report(PlaceOfKey(map, "recoveries"), CheckRecoveriesOfJob(entry));
   WarnOfConfiguredTtl(map, entry, reader);
 }
 
@@ -373,6 +396,8 @@ config::Table SettingKeys(JobEntry& entry, const JobsFileContext& context,
       {"timeout", ToDuration(settings.timeout, {zero, kOneYear})},
       {"retries", &options.retries, 0, kMostRetries},
       {"retryDelay", ToDuration(options.retry_delay, {zero, kOneDay})},
+      {"maxRetryDelay", ToDuration(options.max_retry_delay, {zero, kOneDay})},
+      {"recoveries", &options.recoveries, 0, core::kMaxRecoveries},
       {"onLost", ToChoice<std::string>(settings.on_lost,
                                        {{"term", "term"}, {"kill", "kill"}, {"ignore", "ignore"}})},
       {"grace", ToDuration(settings.grace, {zero, kOneDay})},

@@ -115,6 +115,7 @@ TEST_F(JobAlertsTest, ShowsEachOutcomeWithItsReason) {
                                   {"repeat_of", nullptr},
                                   {"output", nullptr},
                                   {"retries", 0},
+                                  {"recovery", 0},
                                   {"lock_lost", false}}));
   EXPECT_THAT(Run({"jobs", "--wide"}).out,
               HasSubstr("missed: its command could not be started, then skipped: the job was"));

@@ -148,7 +148,7 @@ TEST_F(JobSettingsTest, MaxHoldCountsOverAllTriesAndIsNoLoss) {
   EXPECT_THAT(end.err, AllOf(HasSubstr("its maxHold of 4 s was over"), HasSubstr(", 2 tries)"),
                              Not(HasSubstr("lost"))));
   EXPECT_EQ(FirstResult(), "max hold");
-  EXPECT_THAT(RunLine("false", "maxHold: 1m, retries: 1, retryDelay: 2m").err,
+  EXPECT_THAT(RunLine("false", "maxHold: 1m, retries: 1, retryDelay: 59s").err,
               HasSubstr("is not retried, because maxHold leaves no time"));
   EXPECT_EQ(RunLine("true", "maxHold: 5s").exit_status, 0);
 }

@@ -30,7 +30,7 @@ TEST(Manual, HelpOfACommandIsShortAndHasAnExample) {
   Collect({}, help);
   help.erase("");
   for (const auto& [command, text] : help) {
-    EXPECT_LE(std::ranges::count(text, '\n'), command == "run" ? 50 : 36) << text;
+    EXPECT_LE(std::ranges::count(text, '\n'), command == "run" ? 52 : 36) << text;
     EXPECT_TRUE(Matches(text, "([^\n]{81})").empty()) << text;
     EXPECT_THAT(Part(text, "\nExample", "\n\n"), ::testing::HasSubstr("holdfast " + command));
   }

@@ -88,6 +88,11 @@ class Trial(ExitStack):
         self._running.append(process)
         return process
 
+    def interrupt(self, process: Process) -> None:
+        self._running.remove(process)
+        process.terminate()
+        self.expect("an interrupted command fails", process.wait(PATIENCE_S) != 0)
+
     def output(self) -> str:
         return self._output.read_text()
 
@@ -153,14 +158,16 @@ def take_turns(trial: Trial, command: Command, holders: int = 1) -> None:
     trial.expect("the waiting program runs, too", len(trial.starts()) == holders + 1)
 
 
-def run_once(trial: Trial, command: Command) -> None:
+def recover_once(trial: Trial, command: Command) -> None:
     first = trial.start(command)
     trial.await_starts(1)
-    trial.await_success(trial.start(command))
+    others = trial.start(command), trial.start(command)
+    trial.interrupt(first)
+    trial.await_starts(2)
     trial.finish_dummies()
-    trial.await_success(first)
+    trial.await_success(*others)
     trial.await_success(trial.start(command))
-    trial.expect("the job runs once", len(trial.starts()) == 1)
+    trial.expect("one pod recovers the job", len(trial.starts()) == 2)
 
 
 def take_over(trial: Trial, command: Command) -> None:
@@ -246,7 +253,7 @@ def run_pod(trial: Trial, pod: Any, is_cron_job: bool = False) -> None:
     elif argv[1] == "elect":
         take_over(trial, commands[0])
     elif is_cron_job:
-        run_once(trial, commands[0])
+        recover_once(trial, commands[0])
     else:
         take_turns(trial, commands[0])
 

@@ -361,8 +361,8 @@ void AddOnceOptions(CLI::App& app, RunCommand& run) {
       ->type_name("POLICY:skip|run");
   app.add_option_function<int>(
          "--recoveries", [&run](int count) { run.recoveries = count; },
-         "With --once-per or --once-at, how many times an interrupted run may be started again, up "
-         "to 10 (default: 0). The work must be safe to repeat")
+         "Start a job's interrupted run again, up to N times (0 to 10). The work must be safe to "
+         "repeat")
       ->type_name("N")
       ->check(CLI::Range(0, core::kMaxRecoveries).description(""));
   app.add_option_function<std::string>(

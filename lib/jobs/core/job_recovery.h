@@ -22,6 +22,12 @@ struct InterruptedRun {
 std::optional<InterruptedRun> FindInterruptedRun(const JobSpec& spec, const JobState& state,
                                                  const JobNodes& nodes, JobTime pending_time);
 
+// Decides about the pending `time` of a job whose runs must all finish, if some node has an open
+// record for it, and a quorum would accept a recovery. Otherwise returns nullopt. Giving that time
+// up would make the nodes that have missed the record refuse the recovery.
+std::optional<JobVerdict> DecideUnreportedRun(const JobSpec& spec, const JobNodes& nodes,
+                                              JobTime time);
+
 // Returns after how long the job's lock will have expired if its holder has died. Returns nullopt
 // if the job has no `recoveries`, or no node has a lock that expires.
 std::optional<milliseconds> TimeUntilDeathShows(const JobSpec& spec, const JobNodes& nodes);

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "holdfast/errors.h"
+#include "jobs/core/job_recovery.h"
 #include "jobs/core/zone_shift.h"
 
 namespace holdfast::core {
@@ -127,6 +128,11 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   const JobRecord::Run* const previous_run = is_previous_running ? &running->run : nullptr;
   const JobTime start_by = StartDeadline(spec, situation_.state, due_at, previous_run);
   if (auto verdict = GiveUpIfLate(spec, now, start_by)) return *verdict;
+  if (!is_previous_running && situation_.time_failing_with_refusals < kSupersededAfter) {
+    if (auto verdict = DecideUnreportedRun(spec, situation_.nodes, situation_.time)) {
+      return *verdict;
+    }
+  }
   const JobTime refused_up_to =
       situation_.nodes.LatestTimeBlockedByRefusals(spec.lost_votes_policy);
   if (situation_.time <= refused_up_to) {

@@ -473,7 +473,10 @@ bool JobState::IsGapFilledByRun(const JobGap& gap) const {
   // host. They write kUnreported for that, and records of earlier formats have kOvertaken.
   const bool was_claimed =
       gap.reason == GapReason::kUnreported || gap.reason == GapReason::kOvertaken;
-  return run->first == gap.first || (was_claimed && TimerRunCountsFor(run->second.run, gap.first));
+  // A recovery is stored like such a run, but stands only for its own scheduled time (J26).
+  const JobRecord::Run next = run->second.AsPublicRun();
+  const bool counts_for_gap = next.planned == gap.first || TimerRunCountsFor(next, gap.first);
+  return run->first == gap.first || (was_claimed && counts_for_gap);
 }
 
 void JobState::MergeFact(const JobGap& gap) {

@@ -571,8 +571,12 @@ if is_unstored and is_plain_restart then
   local may_write = pcall(write_guard, 'cause', cause)
   is_unstored = not may_write
 end
+local write_or_raise = write_guard
 if is_unstored then
   write_guard = function() end
+elseif is_read_only and is_same_server then
+  -- Only facts such as the server's settings can have changed, and other clients store them too.
+  write_guard = function(...) pcall(write_or_raise, ...) end
 end
 
 local is_durable = durability == '1'
@@ -680,7 +684,7 @@ if may_evict and not has_shadows and not is_unstored then
   local fields = {'shadows', EMPTY_TABLE, 'job_shadows', EMPTY_TABLE, 'pass', pass, 'config', config}
   if is_read_only then
     -- This client takes no locks, so it may go on without shadows if it may not write.
-    has_shadows = pcall(write_guard, unpack(fields))
+    has_shadows = pcall(write_or_raise, unpack(fields))
   else
     write_guard(unpack(fields))
     has_shadows = true

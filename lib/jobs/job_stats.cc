@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -131,7 +132,6 @@ void AddJobStates(const JobRecord& job, const std::vector<JobProblem>& problems,
   const auto has = [&problems](JobProblem::Kind kind) {
     return std::ranges::contains(problems, kind, &JobProblem::kind);
   };
-  samples.AddFlag(JobGauge::kHealthy, labels, problems.empty());
   samples.AddFlag(JobGauge::kOverdue, labels, has(JobProblem::Kind::kOverdue));
   samples.AddFlag(JobGauge::kBlocked, labels, has(JobProblem::Kind::kBlocked));
   samples.AddFlag(JobGauge::kUnattended, labels, has(JobProblem::Kind::kUnattended));
@@ -150,7 +150,10 @@ void AddJobStates(const JobRecord& job, const std::vector<JobProblem>& problems,
 // Acknowledged outcomes have no sample, so that no alert rule fires for them.
 void AddTimesOfBadOutcomes(const JobRecord& job, const std::string& labels, JobSamples& samples) {
   std::map<JobOutcome::Kind, JobRecord::Time> latest_unacknowledged;
+  std::set<JobRecord::Time> times_of_runs;
   for (const JobOutcome& outcome : JobOutcomes(job)) {
+    // Of a recovered run, only the latest start counts, which comes first.
+    if (outcome.run && !times_of_runs.insert(outcome.last).second) continue;
     if (!outcome.acknowledgement) latest_unacknowledged.try_emplace(outcome.kind, outcome.last);
   }
   // The last failure and the last unknown outcome may have been trimmed from the history.
@@ -246,12 +249,13 @@ std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view 
 
 std::string JobMetricsText(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,
                            std::string_view labels) {
-  const detail::JobGaugeTexts texts = detail::JobGaugeTextsOf(jobs, options, labels);
+  const detail::JobGaugeTexts texts =
+      detail::JobGaugeTextsOf(jobs, options, /*are_runs_refused=*/false, labels);
   return texts.read_at + detail::ServerGaugesText(options.servers, labels) + texts.jobs;
 }
 
 detail::JobGaugeTexts detail::JobGaugeTextsOf(const std::vector<JobRecord>& jobs,
-                                              const JobCheckOptions& options,
+                                              const JobCheckOptions& options, bool are_runs_refused,
                                               std::string_view labels) {
   JobSamples samples(labels);
   std::size_t watched_count = 0;
@@ -263,6 +267,7 @@ detail::JobGaugeTexts detail::JobGaugeTextsOf(const std::vector<JobRecord>& jobs
     if (!is_watched && problems.empty()) return;
     if (is_watched) ++watched_count;
     const std::string job_label = detail::JobNameLabel(job.name);
+    samples.AddFlag(JobGauge::kHealthy, job_label, problems.empty() && !are_runs_refused);
     AddJobStates(job, problems, job_label, samples);
     AddJobTimes(job, job_label, samples);
   });

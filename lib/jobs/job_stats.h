@@ -18,13 +18,13 @@ void CountEvent(const JobEvent& event, JobStats& stats);
 std::string JobNameLabel(std::string_view name);
 
 // The parts of JobMetricsText(), for a caller that knows about the servers when it cannot read the
-// jobs.
+// jobs. While the servers refuse runs, no job counts as healthy.
 struct JobGaugeTexts {
   std::string read_at;
   std::string jobs;
 };
 JobGaugeTexts JobGaugeTextsOf(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,
-                              std::string_view labels = {});
+                              bool are_runs_refused, std::string_view labels = {});
 std::string ServerGaugesText(const std::vector<NodeStatus>& servers, std::string_view labels = {});
 
 }  // namespace holdfast::detail

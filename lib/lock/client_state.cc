@@ -131,7 +131,6 @@ ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
   connection.policy.cluster_node_timeout = options.cluster_node_timeout;
   connection.policy.accepts_replica = options.read_only;
   connection.checks_host_name =
-      !options.read_only &&
       !core::IsAcknowledged(core::WarningKind::kSeveralMasters, options.acknowledged_warnings);
   // The pause after a failover begins only when a client reaches the new master.
   constexpr std::chrono::milliseconds kBackoffForTrustedFailover{500};

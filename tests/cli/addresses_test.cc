@@ -68,7 +68,7 @@ TEST_F(AddressesTest, SeveralMastersAreRefused) {
             HasSubstr("List each server")));
 }
 
-TEST_F(AddressesTest, ClientsThatAcknowledgeOrOnlyReadAskNoOtherAddress) {
+TEST_F(AddressesTest, ClientsThatAcknowledgeAskNoOtherAddress) {
   NameLeadsTo({"127.0.0.2", "127.0.0.3"});
   const auto connections = [this] {
     return FieldOf(second_.Command({"INFO"}), "total_connections_received");
@@ -76,7 +76,7 @@ TEST_F(AddressesTest, ClientsThatAcknowledgeOrOnlyReadAskNoOtherAddress) {
   const std::string before = connections();
   const Words acknowledged = {"HOLDFAST_ACKNOWLEDGED_WARNINGS=several-masters"};
   EXPECT_EQ(Start({"run", "a", "--", "true"}, acknowledged)->Wait().exit_status, 0);
-  EXPECT_EQ(Run({"list"}).exit_status, 0);
+  EXPECT_EQ(Start({"list"}, acknowledged)->Wait().exit_status, 0);
   EXPECT_EQ(connections(), before);
 }
 

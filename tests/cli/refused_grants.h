@@ -31,6 +31,7 @@ inline void ExpectOnlyGrantsAreRefused(const RunOnSetup& run, const std::string&
     EXPECT_THAT(end.out + end.err, message);
   }
   EXPECT_EQ(Json::parse(run({"doctor", "--json"}, {}).out)["quorum_votes"], false);
+  EXPECT_THAT(run({"jobs", "--check"}, {}).out, AllOf(HasSubstr("no job can start"), message));
 
   const auto expect_success = [&run](const Words& command, const Words& env = {}) {
     const Finished end = run(command, env);

@@ -81,6 +81,14 @@ TEST_F(WatchScriptTest, ANewReplicaMarksTheDataAsCopied) {
   EXPECT_THAT(Command({"HGET", kGuardKey, "copied"}), ::testing::HasSubstr("1"));
 }
 
+TEST_F(WatchScriptTest, APreviewGivesTheVerdictButStoresNothing) {
+  Check(0, {0});
+  const int writes = writes_;
+  EXPECT_THAT(Check(30, {}, "preview"), ::testing::StartsWith("OK 0/0"));
+  EXPECT_EQ(Check(30, {}, "preview"), "CUT 0/1");
+  EXPECT_EQ(writes_, writes);
+}
+
 TEST_F(WatchScriptTest, ALoneServerGetsNoWriteNotEvenDuringABackupOrAFirstSync) {
   other_lines_ =
       "slave0:ip=::1,port=0,state=online,offset=0,lag=0\r\n"

@@ -9,6 +9,7 @@
 --                        'look'    the client offers to look where its address leads now
 --                        'found'   the client has found another master at its address
 --                        'forget'  an operator clears the record
+--                        'preview' a health check asks for the verdict, and nothing is stored
 --       5  found_id      with 'found': the other master's master_replid2, the ID that it had before its promotion
 --
 -- Returns {verdict, valid_ms, has_turn, heard, expected, in_doubt}
@@ -148,7 +149,7 @@ if not is_lone then
 end
 -- Clients of version 2.0.0 renew only the field `replicas`.
 local is_acked_outdated = counts and not is_lone and tonumber(old_acked_at or 0) ~= acked_at
-if text ~= stored or is_acked_outdated then
+if action ~= 'preview' and (text ~= stored or is_acked_outdated) then
   local acked = is_lone and '' or string.format('%.0f %.0f', acked_at, lowest_offset)
   -- `copied` is for admit.lua, which may have run before the replicas came (F2).
   -- A server that refuses this write grants no locks either, and says why.

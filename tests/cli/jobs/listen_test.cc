@@ -182,6 +182,14 @@ TEST_F(ListenTest, ServesItsOwnJobsWithoutPermissionToScan) {
   EXPECT_TRUE(Logs(host, "may lack the jobs of other schedulers"));
 }
 
+TEST_F(ListenTest, NoJobIsHealthyWhileTheServerRefusesWrites) {
+  StartWithRareJob();
+  ASSERT_EQ(server_.Command({"CONFIG", "SET", "min-replicas-to-write", "1"}), "OK");
+  EXPECT_TRUE(Serves("job_healthy{job_name=\"job\"} 0"));
+  EXPECT_TRUE(Serves("jobs_server_up{lock_node=\"" + server_.address() + "\"} 0"));
+  EXPECT_TRUE(IsHealthy()) << "a restart of the scheduler would not help";
+}
+
 TEST_F(ListenTest, AnOutageLeavesItHealthyAndTheJobsOld) {
   StartWithRareJob();
   ASSERT_TRUE(Serves("job_healthy{job_name=\"job\"} 1"));

@@ -27,7 +27,9 @@
 #include "cli/jobs/daemon/run_words.h"
 #include "cli/jobs/file/files.h"
 #include "cli/jobs/job_log.h"
+#include "jobs/admin/run_forecast.h"
 #include "jobs/job_health.h"
+#include "jobs/job_stats.h"
 #include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
 
@@ -106,10 +108,6 @@ CommandResult EditJob(const JobsCommand& command, const JobEdit& edit) {
   return kExitOk;
 }
 
-constexpr char kNoVotesText[] =
-    "no locks are granted, so no job can start, and records may be missing. holdfast doctor shows "
-    "why";
-
 void SuggestJobNames(const JobsReading& reading, std::vector<JobProblem>& problems) {
   std::optional<std::vector<std::string>> names;
   for (JobProblem& problem : problems) {
@@ -131,10 +129,11 @@ std::string AllWellText(const std::vector<JobRecord>& jobs) {
   return absl::StrCat("ok: ", active, " active, ", paused, " paused, ", retired, " retired\n");
 }
 
-nlohmann::ordered_json ProblemsAsJson(bool votes, const std::vector<JobProblem>& problems) {
+nlohmann::ordered_json ProblemsAsJson(const std::optional<core::Explanation>& refusal,
+                                      const std::vector<JobProblem>& problems) {
   auto list = nlohmann::ordered_json::array();
-  if (!votes) {
-    list.push_back({{"name", nullptr}, {"problem", "no_quorum"}, {"message", kNoVotesText}});
+  if (refusal) {
+    list.push_back({{"name", nullptr}, {"problem", "no_quorum"}, {"message", refusal->line()}});
   }
   for (const JobProblem& problem : problems) {
     list.push_back(
@@ -160,22 +159,26 @@ int PrintJobProblems(const JobsCommand& command, const JobsReading& reading) {
   if (!command.names.empty()) WarnOfFailedReloads(reading.records);
   std::vector<JobProblem> problems = CheckJobs(reading.records, reading.options);
   SuggestJobNames(reading, problems);
-  const bool votes = EachGroupVotes(reading.admin);
-  const int code = votes && problems.empty() ? kExitOk : kExitFlaws;
-  const JobRefusal refusal = FindJobRefusal(reading.admin.client, reading.records);
+  const std::optional<core::Explanation>& refusal = reading.refusal;
+  const int code = !refusal && problems.empty() ? kExitOk : kExitFlaws;
+  const JobRefusal lost_records = FindJobRefusal(reading.admin.client, reading.records);
   if (command.common.json) {
-    nlohmann::ordered_json json = ProblemsAsJson(votes, problems);
-    if (refusal.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*refusal.forgotten_up_to);
+    nlohmann::ordered_json json = ProblemsAsJson(refusal, problems);
+    if (const auto& time = lost_records.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*time);
     return PrintJson(json) ? code : kExitSystem;
   }
-  std::string lines = votes ? "" : absl::StrCat(kNoVotesText, "\n");
+  std::string lines;
+  if (refusal) lines = Printable(refusal->problem) + RemedyLines(refusal->remedies) + "\n";
   for (const JobProblem& problem : problems) absl::StrAppend(&lines, ProblemLine(problem), "\n");
   if (code == kExitOk) lines = AllWellText(reading.records);
-  return Print(lines + refusal.note) ? code : kExitSystem;
+  return Print(lines + lost_records.note) ? code : kExitSystem;
 }
 
 int PrintJobMetrics(const JobsCommand&, const JobsReading& reading) {
-  return PrintVerbatim(JobMetricsText(reading.records, reading.options)) ? kExitOk : kExitSystem;
+  const detail::JobGaugeTexts texts =
+      detail::JobGaugeTextsOf(reading.records, reading.options, reading.refusal.has_value());
+  const std::string servers = detail::ServerGaugesText(reading.options.servers);
+  return PrintVerbatim(texts.read_at + servers + texts.jobs) ? kExitOk : kExitSystem;
 }
 
 void WarnAboutJobsFile(const JobsFile& file) {
@@ -382,15 +385,18 @@ CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string
                              .max_age = command.max_age};
   auto list = ReadJobRecords(admin.client, options.known);
   if (!list.ok()) return ReportMissing(list.status());
-  WarnAboutMissing(list->missing);
-  options.servers = admin.Nodes();
+  ASSIGN_OR_RETURN(admin::RunForecast forecast, admin::ForecastRuns(admin.client));
+  std::optional<core::Explanation> refusal = admin::WhyRunsAreRefused(forecast, list->jobs);
+  const bool check_names_nodes = command.check && !forecast.obstacles.empty();
+  if (!check_names_nodes) WarnAboutMissing(list->missing);
+  options.servers = std::move(forecast.nodes);
   options.schedulers = std::move(list->schedulers);
   for (const auto& [name, job] : *file) {
     const bool is_wanted = names.empty() || options.known.contains(name);
     if (is_wanted && job.enabled) options.scheduled.insert(name);
   }
   return use(command, {std::move(admin), *std::move(file), std::move(list->jobs),
-                       std::move(options), list->has_unlisted_schedulers});
+                       std::move(options), list->has_unlisted_schedulers, std::move(refusal)});
 }
 
 std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByName& file) {
@@ -461,19 +467,6 @@ CommandResult AcknowledgeNamedJob(const JobsCommand& command) {
                   "acknowledged; the check ignores its failed, missed and unknown runs up to now, "
                   "or up to a run in progress, and still reports any other problem",
                   "has no failed, missed or unknown run to acknowledge", "acknowledged", true});
-}
-
-bool EachGroupVotes(const AdminClient& admin) {
-  const std::vector<NodeStatus> nodes = admin.Nodes();
-  const auto size = static_cast<std::size_t>(admin.group_size());
-  std::vector<int> votes((nodes.size() + size - 1) / size);
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    const NodeCause cause = nodes[i].cause;
-    const bool do_jobs_wait =
-        cause == NodeCause::kRestarted || cause == NodeCause::kTrustedFailover;
-    if (nodes[i].ready || do_jobs_wait) ++votes[i / size];
-  }
-  return !votes.empty() && *std::ranges::min_element(votes) >= admin.quorum();
 }
 
 std::string ProblemLine(const JobProblem& problem) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/remedies.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/app.h"
 #include "cli/jobs/file/jobs.h"
@@ -48,6 +49,7 @@ struct JobsReading {
   std::vector<JobRecord> records = {};
   JobCheckOptions options = {};  // For these records. It has the schedulers, unless jobs are named.
   bool has_unlisted_schedulers = false;
+  std::optional<core::Explanation> refusal = {};  // Why the servers would refuse a run now.
 };
 
 // Reads the jobs in `names`, or all jobs if it is empty, and passes them to `use`. Reports errors
@@ -57,9 +59,6 @@ CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string
 
 // Returns the names that a misspelt name may stand for.
 std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByName& file);
-
-// Whether locks are granted. Nodes in quarantine answer, so the records can be read without that.
-bool EachGroupVotes(const AdminClient& admin);
 
 // Returns "report: failed: the run of ...", as one printable line without its end.
 std::string ProblemLine(const JobProblem& problem);

@@ -107,7 +107,7 @@ void JobMetricsCache::BeginRefresh() {
     }
     session_ = std::make_shared<Session>(Session{.client = *std::move(client)});
   }
-  session_->client.Nodes(Then(&JobMetricsCache::OnConnected));
+  admin::ForecastRuns(session_->client, Then(&JobMetricsCache::OnConnected));
 }
 
 // The client has tried all servers. The read gives a new listing a moment to finish.
@@ -160,16 +160,17 @@ void JobMetricsCache::OnRead(absl::StatusOr<JobList> list) {
     OnReadFailed(list.status());
   }
   // The read may have shown that a server hangs.
-  session_->client.Nodes(Then(&JobMetricsCache::EndRefresh));
+  admin::ForecastRuns(session_->client, Then(&JobMetricsCache::EndRefresh));
 }
 
 void JobMetricsCache::ShowServers(Servers servers) {
-  const auto known = std::move(servers).value_or(std::vector<NodeStatus>());
-  servers_text_ = ShareText(detail::ServerGaugesText(known));
+  forecast_ = std::move(servers).value_or(admin::RunForecast());
+  servers_text_ = ShareText(detail::ServerGaugesText(forecast_.nodes));
 }
 
 void JobMetricsCache::ShowJobs(const std::vector<JobRecord>& jobs) {
-  detail::JobGaugeTexts texts = detail::JobGaugeTextsOf(jobs, check_);
+  const bool are_runs_refused = admin::WhyRunsAreRefused(forecast_, jobs).has_value();
+  detail::JobGaugeTexts texts = detail::JobGaugeTextsOf(jobs, check_, are_runs_refused);
   read_at_text_ = ShareText(std::move(texts.read_at));
   jobs_text_ = ShareText(std::move(texts.jobs));
   last_read_at_ = Clock::now();

@@ -16,6 +16,7 @@
 #include "cli/jobs/job_log.h"
 #include "holdfast/client.h"
 #include "holdfast/job_health.h"
+#include "jobs/admin/run_forecast.h"
 
 namespace holdfast::cli {
 
@@ -42,7 +43,7 @@ class JobMetricsCache {
 
  private:
   using Clock = std::chrono::steady_clock;
-  using Servers = absl::StatusOr<std::vector<NodeStatus>>;
+  using Servers = absl::StatusOr<admin::RunForecast>;
 
   // What ends with the client. Answers to its requests are ignored afterwards.
   struct Session {
@@ -86,6 +87,7 @@ class JobMetricsCache {
   bool is_refreshing_ = false;
   Clock::time_point refresh_due_at_;
   JobCheckOptions check_;  // For the read in progress.
+  admin::RunForecast forecast_;
   bool may_wait_ = false;  // Whether a refresh is in progress, and has only just begun.
   std::vector<std::function<void()>> waiting_;
   asio::steady_timer wait_timer_;

@@ -120,6 +120,11 @@ void ReplicaWatch::WriteArguments(ScriptCall& call) const {
   }
 }
 
+std::vector<std::string> ReplicaWatch::ArgumentsOfPreview() const {
+  return {absl::StrCat(overlap_.count()), absl::StrCat(replica_timeout_.count()),
+          absl::StrCat(replica_buffer_bytes_), "preview"};
+}
+
 ReplicaWatch::Action ReplicaWatch::OnAnswer(ReplyView answer) {
   const bool has_found_other_master =
       sent_ == Request::kReportOtherMaster || next_ == Request::kReportOtherMaster;

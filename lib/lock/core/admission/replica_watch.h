@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/time.h"
 #include "holdfast/nodes.h"
@@ -59,6 +60,8 @@ class ReplicaWatch {
   void StartCheck(TimePoint now);
   // Writes the arguments of that call.
   void WriteArguments(ScriptCall& call) const;
+  // Returns the arguments with which watch.lua gives the same verdict, but stores nothing.
+  std::vector<std::string> ArgumentsOfPreview() const;
   Action OnAnswer(ReplyView answer);
   // The call has failed. The previous verdict stays until it runs out.
   Action OnError(NodeProblem problem);

@@ -82,6 +82,9 @@ Remedies RemediesForProblem(const NodeProblem& problem, SettingStyle style) {
   if (problem.vote == Vote::kNoAnswer) {
     return {"Check whether the server is overloaded or frozen, or a firewall drops its packets"};
   }
+  if (problem.reason.starts_with("MISCONF")) {
+    return {"See the server's log for why it cannot save its data. Usually its disk is full"};
+  }
   if (problem.vote == Vote::kDenied) {
     return {"Check the user name and the password. In a URL, percent-encode special characters"};
   }

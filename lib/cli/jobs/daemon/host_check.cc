@@ -3,18 +3,21 @@
 #include <pwd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <map>
 #include <unordered_map>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
 #include "cli/common/shell_line.h"
-#include "cli/jobs/daemon/shown_job.h"
+#include "cli/run/child.h"
 #include "cli/run/job_launch.h"
 
 namespace holdfast::cli {
@@ -83,6 +86,20 @@ const passwd* UnreachableAccount(const std::string& user) {
   return account != nullptr && account->pw_uid != geteuid() ? account : nullptr;
 }
 
+// Returns the only program of a shell line that CheckStart() looks for: the one in
+// `cd A && cd B && PROGRAM`. Without a program, the word starts at the end of the line.
+ProgramWord ProgramAfterCds(const std::string& line) {
+  const std::string outline = OutlineOf(line);
+  for (const absl::string_view part : absl::StrSplit(outline, "&&")) {
+    const absl::string_view command = absl::StripLeadingAsciiWhitespace(part);
+    const auto start = static_cast<std::size_t>(command.data() - outline.data());
+    const std::string word =
+        line.substr(start, std::min(command.find_first_of(" \t\n"), command.size()));
+    if (word != "cd") return {.text = word, .start = start};
+  }
+  return {.start = line.size()};
+}
+
 // An `error` of CheckStart() shows paths after their expansion, and the argument of a `cd`. This
 // names them as the file does, or not at all.
 absl::Status WithoutValues(const absl::Status& error, const ChildPlan& plan,
@@ -95,15 +112,15 @@ absl::Status WithoutValues(const absl::Status& error, const ChildPlan& plan,
     return vague(absl::StrCat("cannot enter the directory '", Printable(settings.dir), "'"));
   }
   if (!CheckStart(plan, /*is_shell_line=*/false).ok()) return error;
-  const ProgramWord program = FirstProgramIn(plan.command.back());
-  const bool is_about_program = program.start == 0 || ExitCodeOf(error) == kExitNotFound;
-  if (is_about_program && IsPlainProgram(program.text) && !program.text.starts_with('~')) {
-    return error;
+  const ProgramWord program = ProgramAfterCds(plan.command.back());
+  ChildPlan only_cds = plan;
+  only_cds.command.back().resize(program.start);
+  if (!CheckStart(only_cds, /*is_shell_line=*/true).ok()) {
+    return vague("cannot enter the directory of a cd");
   }
-  const std::string name = Printable(ShownProgram(plan.command, /*is_shell_line=*/true));
-  return vague(absl::StrCat(
-      is_about_program ? "cannot execute '" : "cannot enter the directory of a cd, or execute '",
-      name, "'"));
+  const bool is_expanded = program.text.contains('$') || program.text.starts_with('~');
+  if (!is_expanded) return error;
+  return vague(absl::StrCat("cannot execute '", Printable(WithoutArguments(program.text)), "'"));
 }
 
 absl::Status CheckAsARunWould(StartQuestion question, bool verbose) {

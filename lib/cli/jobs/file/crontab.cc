@@ -20,6 +20,7 @@
 #include "cli/jobs/file/job_names.h"
 #include "cli/jobs/file/job_zones.h"
 #include "cli/jobs/file/jobs.h"
+#include "cli/jobs/file/own_run_flags.h"
 #include "config/sources.h"
 
 namespace holdfast::cli {
@@ -281,11 +282,9 @@ class CrontabReader {
     WarnOfTzVariable();
     const bool is_named = map.Has("name");
     if (is_named) RecordName(*map.Find("name"));
-    // Errors begin with this key, so it must not be an argument.
-    const std::string& command = entry_.command.line;
-    const std::string program = NameMayShowArgument(command) ? "job" : ProgramOf(command);
-    map.key = is_named ? name_ : program;
+    map.key = is_named ? name_ : ProgramOf(entry_.command.line);  // Errors begin with it.
     map.line = line_;
+    if (is_named) AdoptOwnRunFlags(map, job_keys_, entry_, reader_);
     if (file_.jobs.empty()) file_.zone = defaults_.zone;
     AddJob(map, entry_, reader_, file_.jobs, total_size_);
     if (!reader_.status().ok()) return;

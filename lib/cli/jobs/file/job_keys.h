@@ -38,7 +38,6 @@ struct JobsFileContext {
   std::string zone = {};  // That of --zone, if any.
   bool in_folder = false;
   bool is_for_scheduler = false;
-  bool writes_names = false;
 };
 
 // Reports a line that will not be obeyed. It is an error in a single file. In a folder it is a

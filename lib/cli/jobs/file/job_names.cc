@@ -15,7 +15,7 @@ namespace holdfast::cli {
 namespace {
 
 constexpr std::size_t kLongestProgramName = 32;
-constexpr std::size_t kHashDigits = 8;
+constexpr char kUnknownProgram[] = "job";
 
 // Commands that only prepare for the next command of the line.
 constexpr std::string_view kPreparations[] = {
@@ -110,13 +110,9 @@ bool HasArgument(std::string_view rest) {
   return false;
 }
 
-struct ProgramOfLine {
-  std::string name = "job";
-  bool may_be_argument = false;
-};
+}  // namespace
 
-ProgramOfLine FindProgramOf(std::string_view line) {
-  ProgramOfLine program;
+std::string ProgramOf(std::string_view line) {
   bool preparing = false;
   bool is_in_arguments = false;  // Of a program that gives no name.
   std::string_view previous;
@@ -129,32 +125,23 @@ ProgramOfLine FindProgramOf(std::string_view line) {
     const std::string_view name = is_assignment ? "" : FileNameIn(word);
     preparing = preparing || std::ranges::contains(kPreparations, name);
     if (!preparing && IsProgramName(name)) {
-      program.name = name.substr(0, kLongestProgramName);
       const bool is_redirection = previous.ends_with('<') || previous.ends_with('>');
-      if (is_in_arguments && !is_redirection) program.may_be_argument = true;
-      break;
+      if (is_in_arguments && !is_redirection) break;
+      return std::string(name.substr(0, kLongestProgramName));
     }
     const bool ends_command = word.ends_with(';') || word.ends_with("&&") || word.ends_with("||");
     const bool is_option = word.starts_with('-') || IsOptionWithValue(previous, launcher);
     const bool is_time_limit = !is_option && launcher == "timeout";
     if (!is_option) launcher = name;
     const bool may_be_program = !preparing && !is_assignment && !is_option && !is_time_limit;
-    if (may_be_program && !ends_command && IsVariableWord(word) && HasArgument(line)) {
-      program.may_be_argument = true;
-    }
+    if (may_be_program && !ends_command && IsVariableWord(word) && HasArgument(line)) break;
     if (may_be_program && IsNamelessProgram(word)) is_in_arguments = true;
     if (ends_command || word.ends_with('|') || word.ends_with('&')) is_in_arguments = false;
     if (ends_command) preparing = false;
     previous = word;
   }
-  return program;
+  return kUnknownProgram;
 }
-
-}  // namespace
-
-std::string ProgramOf(std::string_view line) { return FindProgramOf(line).name; }
-
-bool NameMayShowArgument(std::string_view line) { return FindProgramOf(line).may_be_argument; }
 
 void NameJobs(std::vector<Job>& jobs) {
   std::vector<Job*> open;
@@ -181,12 +168,6 @@ std::string NameWithFile(const Job& job) {
 
 bool NameCoversVariables(const Job& job) {
   return job.has_generated_name && job.name.starts_with(NameOf(job, NameBasis::kVariables));
-}
-
-std::string NeutralNameFor(const Job& job) {
-  if (ProgramOf(job.command.back()) == ProgramOfLine().name) return job.name;
-  const std::string name = NameWithFile(job);
-  return "job-" + name.substr(name.size() - kHashDigits);
 }
 
 }  // namespace holdfast::cli

@@ -11,12 +11,9 @@
 
 namespace holdfast::cli {
 
-// Returns the name of the program that a line for the shell is about, or "job".
+// Returns the name of the program that a line for the shell is about. Returns "job" if there is
+// none, or if the word that looks like one may be an argument, as in `$PING KEY` or `7z KEY`.
 std::string ProgramOf(std::string_view line);
-
-// Whether ProgramOf() may take an argument for the program, which is then a variable, a command in
-// backquotes, or a file such as 7z.
-bool NameMayShowArgument(std::string_view line);
 
 // Gives each job without a name one such as "backup.sh-1a2b3c4d". The hash is that of the user, the
 // command and the input. If jobs would share a name, their times count too, then their variables,
@@ -28,10 +25,6 @@ bool NameCoversVariables(const Job& job);
 
 // Returns a generated name that also covers the name of the job's file, but not its folder.
 std::string NameWithFile(const Job& job);
-
-// Returns a name that the user can give to the job, and that has no word of its command. It is
-// the generated name if that has none.
-std::string NeutralNameFor(const Job& job);
 
 }  // namespace holdfast::cli
 

@@ -168,6 +168,7 @@ JobsFile ReadYamlJobs(const ConfigValue& tree, const JobsFileContext& context,
       of.Read(&job, "a job", keys);
       is_zone_clear = is_zone_clear || WarnOfTz(job, entry, of);
       CheckCronTzVariable(job, entry, context.in_folder, of);
+      AdoptOwnRunFlags(job, keys, entry, of);
       AddJob(job, entry, of, file.jobs, total_size);
       if (!of.status().ok()) return;
     }
@@ -262,10 +263,10 @@ void CheckMayNameGroup(const ConfigValue& tree, const std::string& owner, bool i
   reader.Report(*group, "a user's file or a file in a directory cannot set it; pass --group");
 }
 
-absl::Status CheckOwnRunFlags(const Job& job, const JobsFileContext& context, bool is_yaml) {
+absl::Status CheckOwnRunFlags(const Job& job, bool is_yaml) {
   std::vector<std::string> flags;
   std::vector<std::string> keys;
-  for (const UnheededFlag& each : UnheededFlagsOf(job, context)) {
+  for (const OwnRunFlag& each : UnheededFlagsOf(job)) {
     flags.push_back(each.flag);
     keys.push_back(absl::StrCat(each.key, is_yaml ? ": " : "=", each.value));
   }
@@ -277,24 +278,6 @@ absl::Status CheckOwnRunFlags(const Job& job, const JobsFileContext& context, bo
       absl::StrCat("the scheduler takes this job's lock itself, so holdfast run would ignore ",
                    absl::StrJoin(flags, " and "), "; remove ",
                    flags.size() == 1 ? "the flag" : "the flags", ", or give the job ", setting),
-      job.line);
-}
-
-// A generated name goes to the servers, the log and the metrics.
-absl::Status CheckGeneratedName(const Job& job) {
-  if (!job.has_generated_name || !NameMayShowArgument(job.command.back())) {
-    return absl::OkStatus();
-  }
-  const std::string name = NeutralNameFor(job);
-  const char* const to_keep_name =
-      name == job.name ? ""
-                       : ". If a scheduler already runs the job, keep its name with holdfast "
-                         "schedule --write-names instead, or it could run under both names";
-  return config::ConfigError(
-      job.file,
-      absl::StrCat("the job needs a name, because a generated name could show an argument of its "
-                   "program; above this line, add # holdfast: name=",
-                   name, to_keep_name),
       job.line);
 }
 
@@ -320,8 +303,7 @@ absl::Status CheckZoneIsStated(const std::vector<Job>& jobs) {
 // warnings. This runs after the jobs have their names, which therefore do not depend on it.
 void RemoveFaultyJobs(const JobsFileContext& context, bool is_yaml, JobsFile& file) {
   for (Job& job : file.jobs) {
-    if (!context.writes_names) job.error.Update(CheckGeneratedName(job));
-    job.error.Update(CheckOwnRunFlags(job, context, is_yaml));
+    job.error.Update(CheckOwnRunFlags(job, is_yaml));
     if (job.error.ok() || file.errors.emplace(context.path, job.error).second) continue;
     file.warnings.push_back("a further job of this file has an error: " +
                             config::MessageOf(job.error));
@@ -465,8 +447,7 @@ absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,
   JobsFileContext context = {.configured = configured,
                              .zone = zone,
                              .in_folder = !stamps.contains(path),
-                             .is_for_scheduler = flags && !writes_names,
-                             .writes_names = writes_names};
+                             .is_for_scheduler = flags && !writes_names};
   bool lacks_zone = false;
   const auto read = [&](const std::string& entry) {
     context.path = entry;

@@ -70,7 +70,7 @@ inline constexpr char kUsualJobsFile[] = "/etc/holdfast-jobs.yaml";
 struct ScheduleFlags {
   std::string group = {};
   std::string zone = {};  // For the jobs whose file states none.
-  // The file is read only to write its names, so it may still lack a zone or a demanded name.
+  // The file is read only to write its names, so it may still lack a zone.
   bool writes_names = false;
 };
 

@@ -12,10 +12,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/text.h"
 #include "base/time.h"
 #include "cli/common/app.h"
 #include "cli/common/shell_line.h"
-#include "holdfast/detail/ttl.h"
 
 namespace holdfast::cli {
 namespace {
@@ -27,6 +27,13 @@ constexpr std::string_view kCallPrefixes[] = {"exec",    "env",  "if",     "then
                                               "!",       "nice", "ionice", "nohup", "timeout",
                                               "chronic", "time", "setsid", "flock"};
 
+// What decides whether a job's command calls `holdfast run` with the job's name.
+struct Caller {
+  const std::string& name;
+  const std::vector<std::pair<std::string, std::string>>& env;
+  bool is_shell_line;
+};
+
 // The names and flags of a `holdfast run`.
 struct RunCall {
   std::vector<std::string> names = {};
@@ -37,7 +44,7 @@ struct RunCall {
 std::string ProgramFileName(const std::string& word) { return word.substr(word.rfind('/') + 1); }
 
 // Removes the quotes around a word or a flag's value, and expands it if it is a job's variable.
-std::string ValueOfWord(std::string word, const Job& job) {
+std::string ValueOfWord(std::string word, const Caller& job) {
   if (const std::size_t sign = word.find('='); word.starts_with("--") && sign != word.npos) {
     return word.substr(0, sign + 1) + ValueOfWord(word.substr(sign + 1), job);
   }
@@ -45,14 +52,14 @@ std::string ValueOfWord(std::string word, const Job& job) {
   const bool is_quoted = (is_literal || word.starts_with('"')) && word.ends_with(word.front());
   if (is_quoted) word = word.substr(1, word.size() - 2);
   if (is_literal || !word.starts_with('$')) return word;
-  for (const auto& [name, value] : job.settings.env) {
+  for (const auto& [name, value] : job.env) {
     if (word == "$" + name || word == absl::StrCat("${", name, "}")) return value;
   }
   return word;
 }
 
 // Returns the words of each command of a shell line.
-std::vector<CallWords> CallsInLine(const std::string& line, const Job& job) {
+std::vector<CallWords> CallsInLine(const std::string& line, const Caller& job) {
   const std::string outline = OutlineOf(line);
   std::vector<CallWords> calls;
   for (const absl::string_view part : absl::StrSplit(outline, absl::ByAnyChar(";&|\n"))) {
@@ -122,9 +129,9 @@ std::optional<RunCall> ParseRunCall(std::span<const std::string> words) {
   return call;
 }
 
-std::optional<RunCall> FindOwnRun(const CallWords& words, const Job& job, int depth);
+std::optional<RunCall> FindOwnRun(const CallWords& words, const Caller& job, int depth);
 
-std::optional<RunCall> FindOwnRunInLine(const std::string& line, const Job& job, int depth) {
+std::optional<RunCall> FindOwnRunInLine(const std::string& line, const Caller& job, int depth) {
   for (const CallWords& words : CallsInLine(line, job)) {
     if (std::optional<RunCall> call = FindOwnRun(words, job, depth + 1)) return call;
   }
@@ -132,7 +139,7 @@ std::optional<RunCall> FindOwnRunInLine(const std::string& line, const Job& job,
 }
 
 // Also looks into the line of a shell, and into the command of another lock.
-std::optional<RunCall> FindOwnRun(const CallWords& words, const Job& job, int depth) {
+std::optional<RunCall> FindOwnRun(const CallWords& words, const Caller& job, int depth) {
   constexpr int kDeepestCall = 8;
   const auto program = FindProgramWord(words);
   if (program == words.end() || depth > kDeepestCall) return std::nullopt;
@@ -147,7 +154,7 @@ std::optional<RunCall> FindOwnRun(const CallWords& words, const Job& job, int de
     return FindOwnRun(call->command, job, depth + 1);
   }
   const Shell shell = {.path = *program, .has_variable = [](const std::string&) { return false; }};
-  const bool is_jobs_shell = depth == 0 && job.settings.is_shell_line;
+  const bool is_jobs_shell = depth == 0 && job.is_shell_line;
   if (!is_jobs_shell && !shell.IsKnown()) return std::nullopt;
   const auto option = std::ranges::find_if(arguments, [](const std::string& word) {
     return word.starts_with('-') && word.ends_with('c');
@@ -162,39 +169,59 @@ std::optional<std::chrono::milliseconds> TimeOfFlag(const std::string& value) {
   return time.ok() ? std::optional(*time) : std::nullopt;
 }
 
-bool IsTtlOfJob(std::chrono::milliseconds ttl, const Job& job, const JobsFileContext& context) {
-  if (job.options.ttl.count() > 0) return ttl == job.options.ttl;
-  if (!context.is_for_scheduler) return true;  // The default is in the scheduler's configuration.
-  const JobDefaults& configured = context.configured;
-  const auto in_force = detail::ResolveTtl({.ttl = configured.ttl,
-                                            .is_default = true,
-                                            .max_hold = job.options.max_run,
-                                            .min_ttl = configured.min_ttl});
-  return ttl == configured.ttl || ttl == in_force;
+bool IsActionOnLoss(const std::string& value) {
+  return value == "term" || value == "kill" || value == "ignore";
+}
+
+std::vector<OwnRunFlag> OwnRunFlagsIn(const CallWords& command, const Caller& job) {
+  const auto mentions_flag = [](const std::string& word) { return word.contains("--once-per"); };
+  if (std::ranges::none_of(command, mentions_flag)) return {};
+  std::optional<RunCall> call = FindOwnRun(command, job, 0);
+  if (!call) return {};
+  std::vector<OwnRunFlag> flags;
+  const auto add = [&](const char* flag, const char* key, auto parse) {
+    const std::string& value = call->flags[flag];
+    if (parse(value)) flags.push_back({.flag = flag, .key = key, .value = value});
+  };
+  add("--max-hold", "maxHold", TimeOfFlag);
+  add("--ttl", "ttl", TimeOfFlag);
+  add("--on-lost", "onLost", IsActionOnLoss);
+  add("--recoveries", "recoveries", core::ParseNumber<int>);
+  return flags;
+}
+
+bool IsSettingOfJob(const OwnRunFlag& flag, const Job& job) {
+  if (flag.key == "maxHold") return TimeOfFlag(flag.value) == job.options.max_run;
+  if (flag.key == "ttl") return TimeOfFlag(flag.value) == job.options.ttl;
+  if (flag.key == "onLost") return flag.value == job.settings.on_lost;
+  return core::ParseNumber<int>(flag.value) == job.options.recoveries;
 }
 
 }  // namespace
 
-std::vector<UnheededFlag> UnheededFlagsOf(const Job& job, const JobsFileContext& context) {
-  const auto mentions_flag = [](const std::string& word) { return word.contains("--once-per"); };
-  if (std::ranges::none_of(job.command, mentions_flag)) return {};
-  std::optional<RunCall> call = FindOwnRun(job.command, job, 0);
-  if (!call) return {};
-  std::vector<UnheededFlag> unheeded;
-  const std::string& max_hold = call->flags["--max-hold"];
-  if (const auto time = TimeOfFlag(max_hold); time && *time != job.options.max_run) {
-    unheeded.push_back({.flag = "--max-hold", .key = "maxHold", .value = max_hold});
+void AdoptOwnRunFlags(const config::ConfigValue& map, const config::Table& keys,
+                      const JobEntry& entry, config::ConfigReader& reader) {
+  const bool is_shell_line = !entry.command.line.empty();
+  const CallWords command =
+      is_shell_line ? CallWords{entry.shell, "-c", entry.command.line} : entry.command.words;
+  const Caller job = {.name = map.key, .env = entry.settings.env, .is_shell_line = is_shell_line};
+  config::ConfigValue adopted = {.kind = config::ConfigValue::kMap, .line = map.line};
+  for (const OwnRunFlag& flag : OwnRunFlagsIn(command, job)) {
+    if (map.Has(flag.key)) continue;
+    adopted.children.push_back({.kind = config::ConfigValue::kText,
+                                .line = map.line,
+                                .key = flag.key,
+                                .text = flag.value});
   }
-  const std::string& ttl = call->flags["--ttl"];
-  if (const auto time = TimeOfFlag(ttl); time && !IsTtlOfJob(*time, job, context)) {
-    unheeded.push_back({.flag = "--ttl", .key = "ttl", .value = ttl});
-  }
-  const std::string& on_lost = call->flags["--on-lost"];
-  const bool is_action = on_lost == "term" || on_lost == "kill" || on_lost == "ignore";
-  if (is_action && on_lost != (job.settings.on_lost.empty() ? "term" : job.settings.on_lost)) {
-    unheeded.push_back({.flag = "--on-lost", .key = "onLost", .value = on_lost});
-  }
-  return unheeded;
+  if (!adopted.children.empty()) reader.Read(&adopted, "the flags of holdfast run", keys);
+}
+
+std::vector<OwnRunFlag> UnheededFlagsOf(const Job& job) {
+  const Caller caller = {
+      .name = job.name, .env = job.settings.env, .is_shell_line = job.settings.is_shell_line};
+  std::vector<OwnRunFlag> flags = OwnRunFlagsIn(job.command, caller);
+  std::erase_if(flags, [&job](const OwnRunFlag& flag) { return IsSettingOfJob(flag, job); });
+  return flags;
 }
 
 }  // namespace holdfast::cli

@@ -320,6 +320,8 @@ part_simulator() {
     compute 'kept locks' "$bin/sim" --only kept --schedules 3000
     compute 'trusted failovers' "$bin/sim" --only trusted --schedules 3000
     compute 'wrong clocks' "$bin/sim" --only clocks --schedules 3000
+    compute 'recovering callers' "$bin/sim" --only recovery --schedules 3000
+    compute 'recovering schedulers' "$bin/sim" --only scheduled-recovery --schedules 1000
   else
     check 'schedulers' "$bin/sim" --only jobs --minutes $(( minutes / 8 ))
     check 'Sentinel' "$bin/sim" --only sentinel --minutes 2
@@ -327,6 +329,8 @@ part_simulator() {
     check 'kept locks' "$bin/sim" --only kept --minutes 2
     check 'trusted failovers' "$bin/sim" --only trusted --minutes 2
     check 'wrong clocks' "$bin/sim" --only clocks --minutes 2
+    check 'recovering callers' "$bin/sim" --only recovery --minutes 2
+    check 'recovering schedulers' "$bin/sim" --only scheduled-recovery --minutes 2
   fi
 }
 

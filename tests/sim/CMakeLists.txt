@@ -36,7 +36,11 @@ add_test(NAME sim_replicas COMMAND sim --only replicas --schedules 28 --first-se
 add_test(NAME sim_kept COMMAND sim --only kept --schedules 300 --first-seed 1 --jobs 1)
 add_test(NAME sim_trusted COMMAND sim --only trusted --schedules 200 --first-seed 1 --jobs 1)
 add_test(NAME sim_clocks COMMAND sim --only clocks --schedules 200 --first-seed 1 --jobs 1)
+add_test(NAME sim_recovery COMMAND sim --only recovery --schedules 60 --first-seed 1 --jobs 1)
+add_test(NAME sim_scheduled_recovery
+  COMMAND sim --only scheduled-recovery --schedules 28 --first-seed 1 --jobs 1)
 set_tests_properties(sim_assertions sim_jobs sim_sentinel sim_replicas sim_kept sim_trusted sim_clocks
+  sim_recovery sim_scheduled_recovery
   PROPERTIES LABELS sim TIMEOUT ${test_timeout} COST 15)
 
 # A fifth more schedules in the same time. Sanitizers bring an allocator of their own.

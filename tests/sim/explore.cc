@@ -131,6 +131,11 @@ void Print(const Goal& goal, const Explored& explored) {
     printf("%d findings\n", explored.bad_seed ? 1 : 0);
     return;
   }
+  if (goal.family == &kRecoveries || goal.family == &kScheduledRecoveries) {
+    printf("jobs: %" PRIu64 " runs, %" PRIu64 " recoveries\n%d findings\n", seen.jobs,
+           seen.recoveries, explored.bad_seed ? 1 : 0);
+    return;
+  }
   if (goal.family == &kSchedulers) {
     printf("jobs: %" PRIu64 " runs\n%d findings\n", seen.jobs, explored.bad_seed ? 1 : 0);
     return;

@@ -15,7 +15,8 @@ struct Family {
   decltype(&Simulate) simulate;
 };
 
-inline constexpr Family kSchedulers = {"jobs", "job_", job_sim::kScenes, &SimulateSchedulers};
+inline constexpr Family kSchedulers = {"jobs", "job_", job_sim::kScenes,
+                                       &SimulateSchedulers<job_sim::Play>};
 inline constexpr Family kSentinelGroups = {"sentinel", "sentinel_", sentinel_sim::kScenes,
                                            &sentinel_sim::Play};
 inline constexpr Family kWatchedReplicas = {"replicas", "watch_", replica_sim::kScenes,
@@ -23,8 +24,14 @@ inline constexpr Family kWatchedReplicas = {"replicas", "watch_", replica_sim::k
 inline constexpr Family kKeptLocks = {"kept", "kept_", 1, &SimulateKeptLocks};
 inline constexpr Family kTrustedFailovers = {"trusted", "trusted_", 1, &SimulateTrustedFailovers};
 inline constexpr Family kWrongClocks = {"clocks", "clock_", 1, &SimulateWrongClocks};
-inline constexpr const Family* kFamilies[] = {&kSchedulers, &kSentinelGroups,   &kWatchedReplicas,
-                                              &kKeptLocks,  &kTrustedFailovers, &kWrongClocks};
+inline constexpr Family kRecoveries = {"recovery", "recovery_", kRecoveryShapes,
+                                       &SimulateRecoveries};
+inline constexpr Family kScheduledRecoveries = {"scheduled-recovery", "scheduled_",
+                                                job_sim::kRecoveryScenes,
+                                                &SimulateSchedulers<job_sim::PlayRecovery>};
+inline constexpr const Family* kFamilies[] = {&kSchedulers, &kSentinelGroups,     &kWatchedReplicas,
+                                              &kKeptLocks,  &kTrustedFailovers,   &kWrongClocks,
+                                              &kRecoveries, &kScheduledRecoveries};
 
 // Null stands for the ordinary runs, which have no family.
 inline auto SimulatorOf(const Family* family) {

@@ -20,7 +20,8 @@ void Happenings::Add(const Happenings& other) {
       &Happenings::repaired,      &Happenings::repairs_refused,
       &Happenings::rolled,        &Happenings::broken,
       &Happenings::kept_for,      &Happenings::finished,
-      &Happenings::taken_over,    &Happenings::not_taken_over};
+      &Happenings::taken_over,    &Happenings::not_taken_over,
+      &Happenings::recoveries};
   for (const auto count : kCounts) this->*count += other.*count;
   held += other.held;
   faults.Add(other.faults);

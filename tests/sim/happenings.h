@@ -108,6 +108,7 @@ struct Happenings {
   std::uint64_t late_writes = 0;      // Writes that the store refused.
   std::uint64_t judged_on_nodes = 0;  // Beliefs checked against the nodes' data.
   std::uint64_t jobs = 0;             // Job runs.
+  std::uint64_t recoveries = 0;       // Further starts of an interrupted run.
   std::uint64_t notices = 0;          // Notices of a turn in a queue.
   std::uint64_t readers = 0;
   std::uint64_t permits = 0;

@@ -3,7 +3,7 @@
 //
 //   sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S]
 //       [--only shares|queues|line|masters|repairs|refusals|setup|evictions]
-//       [--only jobs|sentinel|replicas|kept|trusted|clocks]
+//       [--only jobs|sentinel|replicas|kept|trusted|clocks|recovery|scheduled-recovery]
 //     explores: runs from the first seed on (default: HOLDFAST_TEST_SEED, or one that differs each
 //     time). The first that shows something wrong is made smaller, and printed as a command.
 //     --only skips the seeds without readers or permits, without queues, without a waiting line,
@@ -12,9 +12,10 @@
 //     not count towards N.
 //     --only jobs simulates schedulers instead, --only sentinel a Sentinel group, --only replicas
 //     the replica watch, --only kept kept locks and takeovers, --only trusted clients that trust
-//     failovers, and --only clocks the loss of tokens while one clock is wrong.
+//     failovers, and --only clocks the loss of tokens while one clock is wrong. --only recovery
+//     simulates callers that recover interrupted runs, and --only scheduled-recovery schedulers.
 //   sim --seed S [--length MS] [--without N,...] [--quick-network]
-//   sim --only jobs|sentinel|replicas|kept|trusted|clocks --seed S
+//   sim --only jobs|sentinel|replicas|kept|trusted|clocks|recovery|scheduled-recovery --seed S
 //     repeats one run, and tells what happens in it.
 //   sim --digest N [--first-seed S]
 //     prints a hash of all requests and results for each of N runs (default: from seed 1), and last
@@ -36,10 +37,11 @@ int Usage() {
   fprintf(stderr,
           "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S]\n"
           "           [--only shares|queues|line|masters|repairs|refusals|setup|evictions]\n"
-          "           [--only jobs|sentinel|replicas|kept|trusted|clocks]\n"
+          "           [--only FAMILY]\n"
           "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n"
-          "       sim --only jobs|sentinel|replicas|kept|trusted|clocks --seed S\n"
-          "       sim --digest N [--first-seed S]\n");
+          "       sim --only FAMILY --seed S\n"
+          "       sim --digest N [--first-seed S]\n"
+          "FAMILY: jobs|sentinel|replicas|kept|trusted|clocks|recovery|scheduled-recovery\n");
   return 2;
 }
 

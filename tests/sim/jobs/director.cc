@@ -3,12 +3,30 @@
 #include "sim/jobs/scenes.h"
 
 namespace holdfast::core::job_sim {
+namespace {
+
+struct Scene {
+  const char* name;
+  void (Director::*play)();
+};
+
+Result PlayScene(const Scene& scene, Director& director) {
+  director.world.Say("scene", scene.name);
+  director.AllowEvictions();
+  (director.*scene.play)();
+  director.CheckRequests();
+  Result result = {director.world.finding()};
+  if (!result.finding.empty()) absl::StrAppend(&result.finding, " (", scene.name, ")");
+  for (const Ledger& job : director.jobs) {
+    result.runs += job.runs();
+    result.recoveries += job.recoveries();
+  }
+  return result;
+}
+
+}  // namespace
 
 Result Play(std::uint64_t seed, LuaRunner& lua, std::FILE* trace) {
-  struct Scene {
-    const char* name;
-    void (Director::*play)();
-  };
   static constexpr std::array<Scene, kScenes> kAll = {{
       {"wild", &Director::Wild},
       {"ambush", &Director::Ambush},
@@ -32,16 +50,30 @@ Result Play(std::uint64_t seed, LuaRunner& lua, std::FILE* trace) {
       {"dropped", &Director::Dropped},
       {"cron host", &Director::CronHost},
   }};
-  const Scene& scene = kAll[seed % kScenes];
   Director director(seed, lua, trace);
-  director.world.Say("scene", scene.name);
-  director.AllowEvictions();
-  (director.*scene.play)();
-  director.CheckRequests();
-  Result result = {director.world.finding()};
-  if (!result.finding.empty()) absl::StrAppend(&result.finding, " (", scene.name, ")");
-  for (const Ledger& job : director.jobs) result.runs += job.runs();
-  return result;
+  return PlayScene(kAll[seed % kScenes], director);
+}
+
+Result PlayRecovery(std::uint64_t seed, LuaRunner& lua, std::FILE* trace) {
+  static constexpr std::array<Scene, kRecoveryScenes> kAll = {{
+      {"must finish", &Director::MustFinish},
+      {"watch", &Director::Watch},
+      {"downtime", &Director::Downtime},
+      {"long downtime", &Director::LongDowntime},
+      {"timer dies", &Director::TimerDies},
+      {"must finish", &Director::MustFinish},
+      {"lost lock", &Director::LostLock},
+      {"failing recovery", &Director::FailingRecovery},
+      {"given up", &Director::GivenUp},
+      {"must finish", &Director::MustFinish},
+      {"mixed formats", &Director::MixedFormats},
+      {"wild", &Director::Wild},
+      {"ambush", &Director::Ambush},
+      {"refusals", &Director::Refusals},
+  }};
+  Director director(seed, lua, trace);
+  director.recoveries = 1 + director.world.random.Below(3);
+  return PlayScene(kAll[seed % kRecoveryScenes], director);
 }
 
 void Director::AllowEvictions() { evicts_ = world.eviction_random.Chance(50); }

@@ -65,6 +65,17 @@ class Director : public Stage {
   // Deploys at random (services_scene.cc).
   void Services();
 
+  // Runs that are interrupted and recovered (recovery_scenes.cc). `recoveries` must be set.
+  void MustFinish();
+  void Watch();
+  void Downtime();
+  void LongDowntime();
+  void TimerDies();
+  void LostLock();
+  void FailingRecovery();
+  void GivenUp();
+  void MixedFormats();
+
   // Lets the servers of some seeds evict keys. Call it before the scene.
   void AllowEvictions();
   // For the end of any scene.
@@ -119,6 +130,16 @@ class Director : public Stage {
   void WildFault();
   void LayAmbush(int percent, bool replaces_host);
   void SendLatecomers(int percent);
+
+  // As Set(), for the scenes about recoveries.
+  Ledger& SetRecoverable(Overlap overlap, Missed missed, int least_servers = 1);
+  // Kills the process, and soon starts a new host.
+  void Replace(Process& runner);
+  // Kills, stops or freezes the process.
+  void Interrupt(Process& runner);
+  void InterruptRuns(int percent);
+  void CrashInNextRun(bool reports_start);
+  void ExpectRecovery(JobTime run, bool is_owed);
 
   bool evicts_ = false;
   JobTime order_ends_{};  // When Order() stops waiting.

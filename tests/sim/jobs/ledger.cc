@@ -1,5 +1,7 @@
 #include "sim/jobs/ledger.h"
 
+#include <ranges>
+
 namespace holdfast::core::job_sim {
 namespace {
 
@@ -22,6 +24,15 @@ NextJobTime TimesOf(const std::string& times, milliseconds period) {
   };
 }
 
+Ledger::Ledger(World& world, JobSpec job, milliseconds period)
+    : spec(std::move(job)), world_(world), period_(period) {
+  if (spec.recoveries == 0) return;
+  run_starts.emplace(RunStarts::Setup{.quorum = world.quorum(),
+                                      .most_recoveries = spec.recoveries,
+                                      .now = [&world] { return AsTimePoint(world.now()); },
+                                      .fail = std::bind_front(&World::Fail, &world)});
+}
+
 void Ledger::Fail(const std::string& what, JobTime planned) {
   world_.Fail(absl::StrCat(what, ": ", spec.name, " at ", Show(planned)));
 }
@@ -39,7 +50,7 @@ void Ledger::Started(const Process& by, JobTime planned, JobTime attempt_began, 
   ++starts_;
   const auto near = runs_.lower_bound(planned - std::max(apart - 1ms, 0ms));
   const bool repeats = near != runs_.end() && near->first <= planned;
-  if (repeats && !may_repeat) Fail("a time runs twice", planned);
+  if (repeats && !may_repeat && !run_starts) Fail("a time runs twice", planned);
   runs_[planned] = world_.now();
   known_.emplace(&by, planned);
   if (said_not_run_.contains(planned)) Fail("a time runs that was shown as not run", planned);
@@ -120,13 +131,31 @@ void Ledger::CheckEnd() {
   CheckPause();
   const JobState record = world_.Record(spec.name);
   for (const auto& [planned, run] : record.runs()) {
-    if (!HasRun(planned)) Fail("a run is recorded that never was", planned);
+    if (!HasRun(run.scheduled_time())) Fail("a run is recorded that never was", planned);
   }
+  if (run_starts) CheckHistoryOfStarts(record);
   for (const JobGap& gap : record.gaps()) CheckGap(gap);
   for (const Debt& debt : debts_) {
     const JobTime last = std::min(debt.to, world_.now() - 2 * kLeeway) - spec.delay;
     for (JobTime t = debt.after(debt.from - spec.delay); t <= last; t = debt.after(t)) {
       CheckDebt(record, debt.owed, t);
+    }
+  }
+}
+
+void Ledger::CheckHistoryOfStarts(const JobState& record) {
+  const auto runs = record.runs() | std::views::values;
+  const bool is_full = record.runs().size() == JobState::kMostRunsOrGaps;
+  for (const RunStarts::Start& start : run_starts->all()) {
+    const auto found = std::ranges::find(runs, start.nonce, &StartedRun::nonce);
+    if (found == runs.end()) {
+      const bool may_be_trimmed = is_full && start.run <= runs.front().scheduled_time();
+      if (keeps && start.is_final && !may_be_trimmed) Fail("the history lacks a result", start.run);
+      continue;
+    }
+    const JobRecord::Run shown = (*found).AsPublicRun();
+    if (shown.planned != start.run || shown.recovery != start.number.value_or(0)) {
+      Fail("the history shows a start under another time or number", start.run);
     }
   }
 }
@@ -142,7 +171,8 @@ void Ledger::CheckDebt(const JobState& record, Owed owed, JobTime planned) {
       HasRun(planned)
           ? runs.size() == JobState::kMostRunsOrGaps && planned < runs.begin()->first
           : record.gaps().size() == JobState::kMostRunsOrGaps && planned < record.gaps()[0].last;
-  const bool shown_as_run = runs.contains(planned);
+  const bool shown_as_run =
+      std::ranges::contains(runs | std::views::values, planned, &StartedRun::scheduled_time);
   if (!shown_as_run && gap == nullptr && !trimmed) return Fail("a time has no outcome", planned);
   if (owed >= Owed::kKnownOutcome && !shown_as_run && gap != nullptr && IsUnknown(*gap)) {
     return Fail("an outcome is unknown without need", planned);

@@ -3,6 +3,7 @@
 #define HOLDFAST_TESTS_SIM_JOBS_LEDGER_H_
 
 #include "jobs/core/job_rules.h"
+#include "sim/jobs/run_starts.h"
 #include "sim/jobs/world.h"
 
 namespace holdfast::core::job_sim {
@@ -16,8 +17,7 @@ enum class Owed { kOutcome, kKnownOutcome, kRun, kPunctualRun };
 
 class Ledger {
  public:
-  Ledger(World& world, JobSpec job, milliseconds period)
-      : spec(std::move(job)), world_(world), period_(period) {}
+  Ledger(World& world, JobSpec job, milliseconds period);
 
   // An attempt may have the marks of a quorum, or has lost its lock by `end`.
   void Claimed(const std::string& nonce, JobTime planned);
@@ -30,6 +30,7 @@ class Ledger {
   }
   int starts() const { return starts_; }  // Including repeats.
   std::size_t runs() const { return runs_.size(); }
+  std::size_t recoveries() const { return run_starts ? starts_ - runs() : 0; }
 
   // What a scheduler reports to its listener.
   void OnRunElsewhere(const Process& host, JobTime planned);
@@ -53,6 +54,7 @@ class Ledger {
   std::optional<bool> paused = false;  // nullopt if the order of the commands is not promised.
   JobTime paused_from = kJobNever;
   JobTime repeat_ends_at{};  // A run that waits for an operator's repeat is not late until then.
+  std::optional<RunStarts> run_starts;  // Set if the job has `recoveries`.
 
  private:
   struct Claim {
@@ -69,6 +71,7 @@ class Ledger {
 
   void Fail(const std::string& what, JobTime planned);
   void CheckGap(const JobGap& gap);
+  void CheckHistoryOfStarts(const JobState& record);
   std::vector<JobTime> TimesIn(const JobGap& gap) const;
   bool WasBusy(JobTime planned) const;
   void CheckDebt(const JobState& record, Owed owed, JobTime planned);

@@ -17,6 +17,7 @@ void Director::Wild() {
   world.late_percent = std::array{0, 3, 15}[Below(3)];
   mishaps = {.bare_quorums = 20, .stalls = 2, .failed_starts = 8, .long_runs = 15};
   if (loses_data) LayAmbush(10, true);
+  if (recoveries > 0 && Chance(70)) InterruptRuns(40);
   SendLatecomers(20);
   StartHosts(3);
   Wait(0s, 10s);

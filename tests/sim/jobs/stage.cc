@@ -1,6 +1,7 @@
 #include "sim/jobs/stage.h"
 
 #include "absl/strings/str_join.h"
+#include "sim/jobs/old_format.h"
 
 namespace holdfast::core::job_sim {
 
@@ -20,7 +21,11 @@ Host::Host(Stage& stage, Process& its_process, Site its_site)
 void Host::Load() {
   times_ = stage_.job().spec.zone_and_expression;
   world_.Say(process.name, "loads ", times_);
-  for (const Ledger& job : stage_.jobs) scheduler_.Put(job.spec, Now());
+  for (const Ledger& job : stage_.jobs) {
+    JobSpec spec = job.spec;
+    if (site.is_old) spec.recoveries = 0;
+    scheduler_.Put(std::move(spec), Now());
+  }
   WakeIn(0ms);
 }
 
@@ -99,8 +104,11 @@ void Host::Send(int, Query query, QueryDone done) {
   } else if (query.script == &kJobScript) {
     ++record_writes;
   }
+  const bool hides_marks = site.is_old && query.script == &kJobScript;
+  if (hides_marks) RestoreMarks(query);
   world_.Send(process, std::move(query),
-              [this, done = std::move(done)](QueryResult result) mutable {
+              [this, hides_marks, done = std::move(done)](QueryResult result) mutable {
+                if (hides_marks) HideMarks(result);
                 done(std::move(result));
                 WakeIn(0ms);
               });
@@ -135,6 +143,8 @@ void Host::StartAttempt(const JobAttempt& attempt) {
   Ledger& job = stage_.job(attempt.job);
   const std::uint64_t id = attempt.id;
   AttemptPlan plan = {attempt.planned, attempt.wait};
+  plan.recoveries = site.is_old ? 0 : job.spec.recoveries;
+  plan.is_told_to_stop = [this] { return stopping_; };
   plan.may_start = [this, id, &job, due = attempt.planned + job.spec.delay] {
     if (!scheduler_.MayStartRun(id)) return false;
     if (job.spec.missed == Missed::kNone && job.spec.overlap != Overlap::kQueue &&
@@ -146,16 +156,18 @@ void Host::StartAttempt(const JobAttempt& attempt) {
   plan.on_run = [this, id](const StartedRun& run) {
     Tell([&](SchedulerCore& board) { board.OnRunStartedOrEnded(id, run); });
   };
-  plan.on_over = [this, id](bool failed_start) { EndAttempt(id, failed_start); };
+  plan.on_over = std::bind_front(&Host::EndAttempt, this, id);
   job_sim::StartAttempt(world_, process, job, stage_.mishaps, std::move(plan));
 }
 
-void Host::EndAttempt(std::uint64_t id, bool failed_start) {
+void Host::EndAttempt(std::uint64_t id, const std::string& error, bool failed_start) {
   --attempts_;
-  Tell([&](SchedulerCore& board) { board.OnAttemptOver(id, "", failed_start); });
+  Tell([&](SchedulerCore& board) { board.OnAttemptOver(id, error, failed_start); });
 }
 
 void Host::OnRunElsewhere(const std::string& job, const JobRecord::Run& run) {
+  const bool takes_recovery_for_timer = site.is_old && run.trigger == Trigger::kTimer;
+  if (takes_recovery_for_timer) return;
   stage_.job(job).OnRunElsewhere(process, run.planned);
 }
 
@@ -199,12 +211,23 @@ void Host::CheckEnd(JobTime calm_from) {
   }
 }
 
+Stage::Stage(std::uint64_t seed, LuaRunner& lua, std::FILE* trace) : world(seed, lua, trace) {
+  world.on_script = [this](int node, const Query& query, const holdfast::Reply& reply) {
+    for (Ledger& job : jobs) {
+      if (!job.run_starts || !std::ranges::contains(query.keys, job.spec.name)) continue;
+      job.run_starts->Observe(node, *query.script, query.arguments, reply.text());
+    }
+  };
+}
+
 Ledger& Stage::AddJob(Overlap overlap, Missed missed, milliseconds delay) {
+  if (recoveries > 0 && overlap == Overlap::kAllow) overlap = Overlap::kQueue;
   const std::string name = absl::StrCat("job", jobs.size());
   world.Say("scene", name, ": overlap ", static_cast<int>(overlap), ", missed ",
             static_cast<int>(missed), ", delay ", delay.count(), " ms");
-  return jobs.emplace_back(
-      world, JobSpec{name, "UTC all", TimesOf("UTC all", period), delay, overlap, missed}, period);
+  JobSpec spec = {name, "UTC all", TimesOf("UTC all", period), delay, overlap, missed};
+  spec.recoveries = recoveries;
+  return jobs.emplace_back(world, std::move(spec), period);
 }
 
 Ledger& Stage::job(const std::string& name) {
@@ -225,6 +248,12 @@ Process& Stage::NewProcess(const std::string& role) {
 
 Host& Stage::StartHost() {
   Host& host = hosts.emplace_back(*this, NewProcess("host"));
+  host.Load();
+  return host;
+}
+
+Host& Stage::StartOldHost() {
+  Host& host = hosts.emplace_back(*this, NewProcess("old"), Site{.is_old = true});
   host.Load();
   return host;
 }
@@ -295,6 +324,7 @@ void Stage::Kill(Process& process) {
 }
 
 void Stage::Call(Ledger& job, AttemptPlan plan) {
+  plan.recoveries = job.spec.recoveries;
   job_sim::StartAttempt(world, NewProcess("call"), job, mishaps, std::move(plan));
 }
 

@@ -13,6 +13,7 @@ class Stage;
 struct Site {
   std::string host = "host";
   std::string file = "jobs";
+  bool is_old = false;  // The scheduler is of format 8, which knows nothing of recoveries.
 };
 
 // What a scheduler reads at its start or reload.
@@ -55,7 +56,7 @@ class Host : JobHost, JobRunner {
   void LoadCrontab(const std::string& user, const std::string& times);
   // Changes the board, as SchedulerIo does.
   void Tell(const std::function<void(SchedulerCore&)>& change);
-  void EndAttempt(std::uint64_t id, bool failed_start = false);
+  void EndAttempt(std::uint64_t id, const std::string& error = "", bool failed_start = false);
   // Ends the process once the board is idle.
   void Stop();
   bool was_stopped() const { return stopping_; }
@@ -103,7 +104,7 @@ class Host : JobHost, JobRunner {
 
 class Stage {
  public:
-  Stage(std::uint64_t seed, LuaRunner& lua, std::FILE* trace) : world(seed, lua, trace) {}
+  Stage(std::uint64_t seed, LuaRunner& lua, std::FILE* trace);
 
   Ledger& AddJob(Overlap overlap, Missed missed, milliseconds delay = 0ms);
   Ledger& job(const std::string& name);
@@ -116,6 +117,7 @@ class Stage {
 
   Process& NewProcess(const std::string& role);
   Host& StartHost();
+  Host& StartOldHost();
   Host& StartHost(Site site, JobsFile jobs_file);
   // Writes this heartbeat regularly, until the process is killed.
   Process& StartHeartbeats(SchedulerHeartbeat heartbeat);
@@ -136,6 +138,7 @@ class Stage {
   milliseconds period = 10s;
   milliseconds most_skew = 200ms;  // Of the processes, in both directions.
   std::size_t max_running = 0;
+  int recoveries = 0;         // Of the jobs that are added from now on.
   std::string file = "jobs";  // Of the hosts that start from now on.
   Mishaps mishaps;
   bool listing_fails = false;

@@ -95,6 +95,13 @@ void World::EvictGuard(int node) {
   Say(absl::StrCat("server ", node), "evicts ", absl::StrJoin(keys, " "));
 }
 
+void World::LockAsOtherProgram(int node, std::string_view key) {
+  Say(absl::StrCat("server ", node), "has another program's lock");
+  const std::vector<std::string_view> command = {"SET", key, "other"};
+  Reply reply;
+  servers[node].node.redis().Execute(command, ClockUs(node), reply);
+}
+
 void World::EvictSome(int node) {
   Server& server = servers[node];
   const auto keys = server.evictor.EvictSome(server.node.redis(), eviction_random);
@@ -224,6 +231,7 @@ holdfast::Reply World::Serve(Process& process, int node, const Query& query, Job
   holdfast::Reply reply = Eval(node, *call.script, call.keys, call.arguments);
   const bool has_failed = server.refusals != earlier_refusals;
   if (has_shadows && is_wrapped && !has_failed) server.evictor.OnProtectedCall(query, reply);
+  if (on_script) on_script(node, query, reply);
   EvictSome(node);
   if (reply[0].text() == "SHUT") {
     session.run_id.clear();

@@ -19,6 +19,8 @@ inline constexpr JobTime kEpoch{milliseconds(1'800'000'000'000)};
 // Returns the seconds since kEpoch.
 std::string Show(JobTime time);
 
+inline TimePoint AsTimePoint(JobTime time) { return TimePoint(time - kEpoch); }
+
 // A client of the servers.
 struct Process {
   struct Session {
@@ -79,6 +81,8 @@ class World {
   void SetPolicy(int node, Policy policy);
   // This is a loss of data. All other evictions happen by themselves, after scripts.
   void EvictGuard(int node);
+  // Takes the lock for good, as a program does that knows nothing of Holdfast.
+  void LockAsOtherProgram(int node, std::string_view key);
   // Send() admits servers as needed.
   void Admit(Process& process, int node);
   // Returns what the records of all servers say together.
@@ -119,6 +123,8 @@ class World {
   // its wrapper, and an eviction may then undo it. So such calls get their wrappers, unless this is
   // set.
   bool sends_all_unwrapped = false;
+  // Called when a server has executed a query.
+  std::function<void(int node, const Query&, const holdfast::Reply&)> on_script = nullptr;
 
  private:
   struct Round;

@@ -14,6 +14,7 @@ constexpr std::string_view kStrayNonce = "e71cdddddddddddddddddddddddddddd";
 ModelNode::ModelNode(Stage& stage, LuaRunner& lua, int index, bool durable, std::string tag)
     : stage_(stage),
       world_(stage.world),
+      index_(index),
       name_("n" + std::to_string(index)),
       node_(lua, static_cast<std::uint64_t>(index)),
       tag_(std::move(tag)),
@@ -184,6 +185,7 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
   CheckCounter(request, reply.root(), before, server);
   CheckRepair(request, reply.root(), before, server);
   CheckQueueEntry(request, reply.root());
+  if (stage_.at_script) stage_.at_script(index_, request, reply.root());
   NoteRemoval(request, before, server);
   if (request.script == &kLeaveScript && reply.root().text().find(':') == kNonceDigits) {
     notices_.emplace_back(reply.root().text());
@@ -225,6 +227,14 @@ std::vector<Reply> ModelNode::Execute(std::span<const Request> joined, bool conn
 }
 
 void ModelNode::ForgetScripts() { node_.ForgetScripts(); }
+
+void ModelNode::ForgetScriptsOfJobs() {
+  ForgetScripts();
+  for (const Script* script : kHandshakeScripts) {
+    node_.Load(*script);
+    if (script->wrapped != nullptr) node_.Load(*script->wrapped);
+  }
+}
 
 Reply ModelNode::Error() const {
   Reply reply;

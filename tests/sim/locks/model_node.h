@@ -76,6 +76,8 @@ class ModelNode {
   HandshakeResult Greet(TimePoint sent, unsigned life);
   // Empties the script cache, as SCRIPT FLUSH does.
   void ForgetScripts();
+  // Leaves only the scripts that a real client's handshake loads.
+  void ForgetScriptsOfJobs();
 
   // Acts as a first client that declares the node a new installation.
   void Install(std::string_view fingerprint, milliseconds max_ttl);
@@ -314,6 +316,7 @@ class ModelNode {
 
   Stage& stage_;
   World& world_;
+  const int index_;
   const std::string name_;
   LuaNode node_;
   std::optional<Old> old_;

@@ -25,7 +25,7 @@ ModelNode::KeyKind ModelNode::KindOf(std::string_view key) const {
   if (key.starts_with(kCounterPrefix)) return KeyKind::kCounter;
   if (key.starts_with(kTombstonePrefix)) return KeyKind::kTombstone;
   const bool needs_shadow = key.starts_with(kKeyPrefix) || key.starts_with(kPermitLimitPrefix) ||
-                            key.starts_with(kRunRecordsPrefix);
+                            key.starts_with(kRunRecordsPrefix) || key.starts_with(kJobPrefix);
   return needs_shadow ? KeyKind::kShadowed : KeyKind::kForWaiters;
 }
 

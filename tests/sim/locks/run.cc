@@ -7,6 +7,7 @@
 #include "sim/locks/model_user.h"
 #include "sim/locks/probe.h"
 #include "sim/locks/scenes/keeping_scene.h"
+#include "sim/locks/scenes/recovery_scene.h"
 #include "sim/locks/scenes/refusal_scene.h"
 #include "sim/locks/scenes/repair_scene.h"
 #include "sim/locks/scenes/waiting_line.h"
@@ -52,6 +53,7 @@ class Schedule {
   std::vector<std::unique_ptr<ModelUser>> users_;
   std::vector<std::unique_ptr<KeepingUser>> keeping_users_;
   std::optional<KeepingScene> keeping_scene_;
+  std::optional<RecoveryScene> recovery_;
   std::optional<Trouble> trouble_;
   std::optional<WaitingLine> line_;
   std::optional<RepairScene> repairs_;
@@ -77,6 +79,9 @@ Schedule::Schedule(const Plan& plan, Draw draw_shape, LuaRunner& lua, Happenings
       random_(world_.NewStream()) {
   ++happenings.runs;
   AddNodes(lua);
+  if (shape_.recoveries > 0) {
+    recovery_.emplace(stage_, std::bind_front(&Schedule::AddIdleClient, this));
+  }
   for (int i = 0; i < shape_.clients; ++i) AddClient();
   if (shape_.scene == Scene::kTokenForgotten) AddIdleClient();
   if (shape_.scene == Scene::kLongHolds || shape_.scene == Scene::kResetReleases) {
@@ -120,6 +125,7 @@ void Schedule::ComeToRest() {
     return stage_.findings.empty();
   };
   if (!run_until(4s)) return;
+  if (recovery_) recovery_->Redeliver();
   const bool must_succeed = !shape_.clocks_step && shape_.fair();
   // Most runs probe only one client; patient runs probe all clients.
   const int all = static_cast<int>(clients_.size());
@@ -144,6 +150,7 @@ void Schedule::ComeToRest() {
 }
 
 void Schedule::CheckEnd() {
+  if (recovery_) recovery_->CheckEnd();
   for (const auto& client : clients_) {
     if (shape_.fair()) client->ExpectRest();
   }
@@ -294,6 +301,7 @@ void Schedule::Reconfigure() {
 }
 
 void Schedule::AddUsers(ModelClient& client) {
+  if (recovery_) return recovery_->AddUser(client);
   if (shape_.scripted() && !shape_.keeps_locks) return;
   if (shape_.obstacle != Obstacle::kNone) {
     keeping_scene_.emplace(client);
@@ -341,6 +349,11 @@ Outcome SimulateKeptLocks(const Plan& plan, LuaRunner& lua, Happenings& happenin
 Outcome SimulateTrustedFailovers(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                                  std::FILE* trace) {
   return Schedule(plan, &DrawTrustingShape, lua, happenings, trace).Run();
+}
+
+Outcome SimulateRecoveries(const Plan& plan, LuaRunner& lua, Happenings& happenings,
+                           std::FILE* trace) {
+  return Schedule(plan, &DrawRecoveryShape, lua, happenings, trace).Run();
 }
 
 Outcome SimulateWrongClocks(const Plan& plan, LuaRunner& lua, Happenings& happenings,

@@ -39,12 +39,18 @@ Outcome SimulateTrustedFailovers(const Plan& plan, LuaRunner& lua, Happenings& h
 Outcome SimulateWrongClocks(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                             std::FILE* trace = nullptr);
 
+// As Simulate, for a run in which the callers of a job recover its interrupted runs.
+Outcome SimulateRecoveries(const Plan& plan, LuaRunner& lua, Happenings& happenings,
+                           std::FILE* trace = nullptr);
+
 // As Simulate, for a scene of schedulers (jobs/scenes.h). Only the seed of the plan counts.
-inline Outcome SimulateSchedulers(const Plan& plan, LuaRunner& lua, Happenings& happenings,
-                                  std::FILE* trace = nullptr) {
-  const job_sim::Result result = job_sim::Play(plan.seed, lua, trace);
+template <auto play>
+Outcome SimulateSchedulers(const Plan& plan, LuaRunner& lua, Happenings& happenings,
+                           std::FILE* trace = nullptr) {
+  const job_sim::Result result = play(plan.seed, lua, trace);
   ++happenings.runs;
   happenings.jobs += result.runs;
+  happenings.recoveries += result.recoveries;
   return {result.finding.empty() ? "" : "schedulers", result.finding};
 }
 

@@ -233,6 +233,27 @@ Shape DrawWrongClockShape(std::uint64_t seed, Random& random) {
   return shape;
 }
 
+Shape DrawRecoveryShape(std::uint64_t seed, Random& random) {
+  enum Surroundings { kHealthy, kPartitioned, kRough };
+  const auto surroundings = static_cast<Surroundings>(seed % kRecoveryShapes);
+  Shape shape = {.jobs = true};
+  shape.recoveries = 1 + random.Below(3);
+  shape.is_faultless = surroundings != kRough;
+  shape.is_partitioned = surroundings == kPartitioned;
+  shape.has_quick_network = random.Chance(50);
+  shape.nodes = std::array{3, 5, 1}[random.Below(shape.is_partitioned ? 2 : 3)];
+  shape.quorum = QuorumSize(shape.nodes, 0);
+  shape.max_ttl = milliseconds(500 + random.Below(1'000));
+  shape.installed = true;
+  shape.durable_percent = random.Chance(50) ? 0 : 100;
+  shape.clients = 1 + random.Below(4);
+  shape.trouble = milliseconds(500 + random.Below(2'500));
+  DrawEvictions(seed, shape);
+  // After a change of policy, an eviction may undo a result that was sent without its wrapper.
+  shape.evictions.policy_changes = false;
+  return shape;
+}
+
 Shape DrawKeptShape(std::uint64_t seed, Random& random) {
   if (Random chooser(~seed * 53); chooser.Chance(8)) return DrawObstacle(chooser);
   Shape shape = {.keeps_locks = true};

@@ -70,6 +70,8 @@ struct Shape {
   bool is_faultless = false;       // Nothing goes wrong, so that times can be checked closely.
   bool has_quick_network = false;  // No message is slow, so that many locks are granted.
   Obstacle obstacle = Obstacle::kNone;
+  int recoveries = 0;           // If not 0, the callers are those of recovery_scene.h.
+  bool is_partitioned = false;  // Each of these callers reaches only a quorum of the nodes.
 
   bool evicts() const { return evictions.policy != Policy::kNoEviction; }
   // Whether the scene has its own callers, a quick network, and no random faults.
@@ -81,7 +83,7 @@ struct Shape {
   // timely repairs of long leases: drift makes an extension late, and the next try comes 500 ms
   // later.
   bool exact_clocks() const {
-    if (scene != Scene::kRepairs) return scripted() || has_one_wrong_clock();
+    if (scene != Scene::kRepairs) return scripted() || has_one_wrong_clock() || recoveries > 0;
     return plot == Plot::kOvertaken || cast == Cast::kJob || max_ttl > milliseconds(3'000);
   }
   bool shares() const { return reader_percent + permit_percent > 0; }
@@ -114,6 +116,10 @@ Shape DrawKeptShape(std::uint64_t seed, Random& random);
 Shape DrawTrustingShape(std::uint64_t seed, Random& random);
 // The same for a run of Scene::kOneWrongClock.
 Shape DrawWrongClockShape(std::uint64_t seed, Random& random);
+// The same for a run about recoveries.
+Shape DrawRecoveryShape(std::uint64_t seed, Random& random);
+// A seed's remainder by this number chooses healthy servers, partitions, or faults of all kinds.
+inline constexpr std::uint64_t kRecoveryShapes = 3;
 
 // One run. Shrinking removes parts of the plan for as long as a finding remains.
 struct Plan {

@@ -17,6 +17,8 @@ namespace holdfast::core {
 
 class ModelClient;
 class ModelNode;
+class ReplyView;
+struct Request;
 
 struct Stage {
   // What the holders of a nonce were told.
@@ -82,6 +84,8 @@ struct Stage {
   bool has_blocked = false;  // A blocker has replaced a lock (E6, E8).
   // If set, this is called just before a client asks to open a node.
   std::function<void(ModelClient&, int node)> at_opening = {};
+  // If set, this is called when a node has executed a request that is not joined with others.
+  std::function<void(int node, const Request&, ReplyView reply)> at_script = {};
   Task task = {};
   std::uint64_t last_call_id = 0;
   bool quick_network = false;

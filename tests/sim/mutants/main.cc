@@ -4,7 +4,8 @@
 // All of them, or those named; each for at most N schedules (400000). Those named job_* run in
 // the scenes of schedulers, sentinel_* in those of Sentinel groups, and watch_* in those of the
 // replica watch. Those named kept_* run with kept locks and takeovers, trusted_* with trusted
-// failovers, clock_* with one wrong clock, and shadow_* on servers that evict.
+// failovers, clock_* with one wrong clock, and shadow_* on servers that evict. Those named
+// recovery_* run with callers that recover runs, and scheduled_* with schedulers that do.
 // A mutant first gets the seed that killed it before (seeds.txt, which --keep-seeds writes). If
 // that makes another run by now, most further runs are set up like it. Their seeds come from
 // HOLDFAST_TEST_SEED, or differ each time. Exit 1 if one stays alive.

@@ -1,7 +1,7 @@
 // Syncs and verdicts for answers of the nodes that the scenes rarely produce.
 #include "jobs/core/job_nodes.h"
 
-#include "core/suite.h"
+#include "core/jobs/node_answers.h"
 #include "jobs/core/job_rules.h"
 #include "jobs/core/job_sync.h"
 #include "jobs/core/refused_run.h"
@@ -10,39 +10,8 @@
 namespace holdfast::core::job_nodes_test {
 namespace {
 
+using namespace node_answers;
 using Kind = JobVerdict::Kind;
-
-JobTime At(std::int64_t ms) { return JobTime(milliseconds(ms)); }
-
-struct Node {
-  std::string entries = {};
-  std::string record = {};
-  std::string lock = {};
-  std::string now = "25000";
-  std::string refused_up_to = "0";
-  bool down = false;
-};
-const Node kDown = {.down = true};
-
-QueryResult Answers(const std::vector<Node>& nodes) {
-  QueryResult result = {static_cast<int>(nodes.size() / 2 + 1)};
-  for (const Node& node : nodes) {
-    Reply reply;
-    SetArray(reply, {node.lock, node.lock.empty() ? ":-2" : ":100", node.entries, node.record,
-                     node.now, "pass", "1", node.refused_up_to});
-    QueryAnswer& answer = result.nodes.emplace_back();
-    answer.status.node = "a";
-    answer.status.reason = "connection refused";
-    if (!node.down) answer.reply = detail::ReplyAccess::Copy(reply.root());
-  }
-  return result;
-}
-
-JobState Merged(const std::vector<Node>& nodes) {
-  JobState state;
-  JobNodes(Answers(nodes)).MergeInto(state);
-  return state;
-}
 
 // Judges the time 20 s of a job that is due every 10 s and catches up on all times.
 JobVerdict Decide(const std::vector<Node>& nodes, std::int64_t now = 25'000,
@@ -135,10 +104,6 @@ TEST(JobNodesTest, OnlyAQuarantinedVoteMakesALackOfVotesARefusal) {
   EXPECT_TRUE(IsRefusal(failure(Vote::kQuarantined)));
   EXPECT_FALSE(IsRefusal(failure(Vote::kError)));
   EXPECT_FALSE(IsRefusal(absl::OkStatus()));
-}
-
-ExplainedRefusal Explained(Failure::Kind kind, const Firing& run, const std::vector<Node>& nodes) {
-  return ExplainRefusal(run, {.kind = kind}, JobNodes(Answers(nodes)), Merged(nodes));
 }
 
 TEST(JobNodesTest, ARefusedRunIsRecordedOnlyIfItWasDue) {

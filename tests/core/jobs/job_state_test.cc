@@ -222,7 +222,7 @@ TEST(JobStateTest, SizeIsBounded) {
                                 .trigger = Trigger::kRepeat,
                                 .repeat_of = time,
                                 .output = long_text};
-    state.MergeFact(StartedRun{run, nonce});
+    state.MergeFact(StartedRun{run, nonce, kMaxRecoveries});
     state.MergeFact(JobGap{time, time + 10ms, time + 20ms, GapReason::kFailedStart});
   }
   EXPECT_EQ(state.runs().size(), JobState::kMostRunsOrGaps);

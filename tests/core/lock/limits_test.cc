@@ -291,6 +291,21 @@ TEST(LimitsTest, OnlyAnExclusiveLockIsKeptAndForAtMostThirtyDays) {
   EXPECT_THAT(check(1h, {.max_holders = 2}), IsRefusedFor("for exclusive locks"));
 }
 
+TEST(LimitsTest, RecoveriesNeedALockAndTheMillisecondsAfterTheRun) {
+  const auto check = [](const Firing& run) { return CheckAcquire({.firing = run}, 30s); };
+  const Firing::Time whole(24h);
+  EXPECT_THAT(check({.instant = whole, .recoveries = kMaxRecoveries}), IsOk());
+  for (const int wrong : {-1, kMaxRecoveries + 1}) {
+    EXPECT_THAT(check({.instant = whole, .recoveries = wrong}), IsRefusedFor("recoveries"));
+  }
+  EXPECT_THAT(check({.instant = whole, .overlap = Overlap::kAllow, .recoveries = 1}),
+              IsRefusedFor("if runs may overlap"));
+  EXPECT_THAT(check({.instant = whole + 1ms, .apart = 99ms, .recoveries = 1}),
+              IsRefusedFor("must be a whole second"));
+  EXPECT_THAT(check({.instant = whole + 1ms, .apart = 100ms, .recoveries = 1}), IsOk());
+  EXPECT_THAT(check({.instant = whole + 1ms, .overlap = Overlap::kAllow}), IsOk());
+}
+
 TEST(LimitsTest, ALongTtlAdvisesKeepFor) {
   EXPECT_THAT(CheckTtl(1h, 30s, SettingStyle::kMembers), IsRefusedFor("keep_for"));
   EXPECT_THAT(CheckTtl(1h, 30s, SettingStyle::kFlags), IsRefusedFor("--keep-for"));

@@ -2,6 +2,7 @@
 #include "lock/core/run_outcome.h"
 
 #include "core/suite.h"
+#include "lock/core/failure.h"
 #include "lock/core/revocation.h"
 
 namespace holdfast::core::run_outcome_test {
@@ -27,6 +28,24 @@ TEST(RunOutcomeTest, ARunIsASuccessOnlyIfItKeptItsLockAndWasLeftAlone) {
       {{.result = "ok", .is_from_c = true}, Loss::kMaxHold, "lock lost"},
   };
   for (const Case& each : cases) EXPECT_EQ(OutcomeOfRun(each.end, each.loss), each.outcome);
+}
+
+TEST(RunOutcomeTest, AnInterruptionReplacesAnyResultOfARecoverableRun) {
+  const auto outcome = [](RunEnd end, Loss loss = Loss::kNone) {
+    end.is_recoverable = true;
+    return OutcomeOfRun(end, loss);
+  };
+  EXPECT_EQ(outcome({"ok"}), "ok");
+  EXPECT_EQ(outcome({"exit 3"}), "exit 3");
+  EXPECT_EQ(outcome({.result = "signal 15", .was_told_to_stop = true}), "stopped");
+  EXPECT_EQ(outcome({"CANCELLED"}), "stopped");
+  EXPECT_EQ(outcome({kClosedByUser}), "stopped");
+  EXPECT_EQ(outcome({"exit 3"}, Loss::kLost), "lost");
+  EXPECT_EQ(outcome({.result = "CANCELLED", .was_told_to_stop = true}, Loss::kMaxHold), "max hold");
+  EXPECT_EQ(outcome({.result = "ok", .is_from_c = true}, Loss::kLost), "lost");
+  EXPECT_EQ(outcome({.result = "ok", .is_from_c = true}, Loss::kMaxHold), "max hold");
+  EXPECT_EQ(outcome({.result = "timeout", .loss_replaces = LossReplaces::kNothing}, Loss::kLost),
+            "timeout");
 }
 
 TEST(RunOutcomeTest, TheResultOfTheReleaseCarriesTheCauseOfALoss) {

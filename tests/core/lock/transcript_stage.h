@@ -72,8 +72,10 @@ inline Texts ArgumentNames(const Script& script) {
   const std::map<std::string_view, std::string> names = {
       {"acquire", "nonce ttl deadline pass fence new_counter owner"},
       {"acquire_all", "nonce ttl deadline pass fence retention owner"},
+      {"ended", "nonce retention outcome ago"},
       {"extend", "nonce ttl deadline config"},
       {"finalise", "nonce retention granted_fence fence granted_fence fence"},
+      {"fire", "nonce time window fence retention owner catch_up_to option option"},
       {"leave", "nonce retention pass next_fence entry mode fence"},
       {"open", "run_id fingerprint seen_till floor young"},
       {"present", "client owner"},
@@ -84,7 +86,8 @@ inline Texts ArgumentNames(const Script& script) {
       {"wait",
        "nonce ttl deadline pass fence new_counter owner client ticket previous_entry polled"},
       {"waive", "client_now was_open fingerprint"},
-      {"watch", "overlap timeout buffer action found_id"}};
+      {"watch", "overlap timeout buffer action found_id"},
+      {"withdraw", "nonce retention"}};
   return absl::StrSplit(names.at(script.name), ' ');
 }
 
@@ -156,7 +159,7 @@ class Player final : public Transport, public Randomness, public WallClock, publ
         tags.front(), &call.script(), {keys, arguments}, {arguments, words.end()}};
     const bool is_attempt = request.script == &kAcquireScript ||
                             request.script == &kAcquireAllScript || request.script == &kWaitScript;
-    if (is_attempt) NameNonce(request.arguments.front());
+    if (is_attempt || request.script == &kFireScript) NameNonce(request.arguments.front());
     log_.AddRequest(name_, node, Describe(request));
     requests_[node].push_back(request);
     return true;
@@ -316,6 +319,17 @@ class Stage {
         absl::StrAppend(&text, " ", key, " = ", std::get<std::string>(entry.value));
       }
       log_.Add(NodeName(node) + (text.empty() ? " has no counter" : " has" + text));
+    }
+  }
+
+  void ShowEntries() {
+    for (int node = 0; node < node_count(); ++node) {
+      for (const auto& [key, entry] : nodes_[node].redis().Live(MicrosOf(now_))) {
+        if (!key.starts_with("holdfast:fired:")) continue;
+        const std::string& lines = std::get<std::string>(entry.value);
+        log_.Add(absl::StrCat(NodeName(node), " has ", key, " = ",
+                              absl::StrReplaceAll(lines, {{"\t", "\\t"}, {"\n", "\n    "}})));
+      }
     }
   }
 

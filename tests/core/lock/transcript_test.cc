@@ -9,6 +9,7 @@
 //   disposable CLIENT FINGERPRINT  Connects with `disposable=true`. The nodes' fingerprint is F.
 //   start CLIENT...                Connects and settles, without output.
 //   acquire CLIENT LOCK [WAIT]     For 10 s. LOCK may be a,b for two names. WAIT is like 5s.
+//   run CLIENT JOB RECOVERIES      Asks for the job's run of the time 105 s, and does not wait.
 //   extend CLIENT, release CLIENT
 //   deliver CLIENT NODE...         These nodes execute what the client has sent, and reply.
 //   settle                         Delivers everything, until nobody sends anything.
@@ -17,6 +18,7 @@
 //   replica NODE online|silent     The server has a replica, which acknowledges or does not.
 //   unlist NODE MEGABYTES          The server writes that much, and no longer lists its replica.
 //   locks                          Shows the locks on each node.
+//   entries                        Shows the jobs' run records and cutoffs on each node.
 //   counters                       Shows the fencing counters on each node.
 #include "core/lock/transcript_stage.h"
 
@@ -38,6 +40,10 @@ void Play(Stage& stage, const std::string& command, const Texts& words) {
     const milliseconds wait = words.size() > 2 ? ParseDuration(words[2]).value() : 0ms;
     stage.player(words.at(0))
         .Acquire(words.at(1), {.ttl = 10s, .wait = wait, .auto_extend = false});
+  } else if (command == "run") {
+    const Firing run = {.instant = Firing::Time(105s), .recoveries = std::stoi(words.at(2))};
+    stage.player(words.at(0))
+        .Acquire(words.at(1), {.ttl = 10s, .auto_extend = false, .firing = run});
   } else if (command == "extend") {
     stage.player(words.at(0)).Extend();
   } else if (command == "release") {
@@ -59,6 +65,8 @@ void Play(Stage& stage, const std::string& command, const Texts& words) {
     stage.RemoveReplica(NodeNumber(words.at(0)), std::stoll(words.at(1)) << 20);
   } else if (command == "locks") {
     stage.ShowLocks();
+  } else if (command == "entries") {
+    stage.ShowEntries();
   } else if (command == "counters") {
     stage.ShowCounters();
   } else {

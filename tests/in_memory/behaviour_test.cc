@@ -155,6 +155,18 @@ TEST_P(Behaviour, RunsAJobOncePerTime) {
   EXPECT_EQ(bob.ListJobs().value().jobs.size(), 1);
 }
 
+TEST_P(Behaviour, RecoversAnInterruptedRun) {
+  const RunOnceOptions now = {
+      .instant = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()),
+      .recoveries = 1};
+  const BlockingClient alice = Connect("alice"), bob = Connect("bob");
+  const auto stop = [] { return absl::CancelledError("the host shuts down"); };
+  const auto finish = [](const Held& held) { return held.recovery(); };
+  EXPECT_THAT(RunOnce(alice, "report", now, stop), StatusIs(absl::StatusCode::kCancelled));
+  EXPECT_EQ(RunOnce(bob, "report", now, finish).value(), 1);
+  EXPECT_THAT(RunOnce(alice, "report", now, finish), FailsAs(IsAlreadyRun));
+}
+
 TEST_P(Behaviour, RunsAScheduler) {
   Scheduler scheduler(Connect("alice"));
   std::stop_source stop;

@@ -38,6 +38,29 @@ TEST_F(AddedJobsTest, AJobThatCanNeverRunIsRefused) {
   ExpectRefusal(client, {}, StatusCode::kCancelled, "closed");
 }
 
+TEST_F(AddedJobsTest, RetriesAndRecoveriesThatCannotWorkAreRefused) {
+  const BlockingClient client = NewClient(nodes_);
+  const std::vector<std::pair<JobOptions, std::string>> cases = {
+      {{.max_run = 5s, .retries = 3}, "no retry can start"},
+      {{.max_run = 5s, .retries = 3, .retry_delay = 5s}, "no retry can start"},
+      {{.retries = 3, .max_retry_delay = 9s}, "cannot double"},
+      {{.retries = 3, .retry_delay = 0s, .max_retry_delay = 9s}, "cannot double"},
+      {{.max_retry_delay = -1s}, "max_retry_delay"},
+      {{.max_retry_delay = 25h}, "max_retry_delay"},
+      {{.recoveries = -1}, "recoveries"},
+      {{.recoveries = 11}, "recoveries"},
+      {{.overlap = Overlap::kAllow, .recoveries = 1}, "if runs may overlap"}};
+  for (const auto& [options, text] : cases) {
+    ExpectRefusal(client, options, StatusCode::kInvalidArgument, text);
+  }
+  for (const JobOptions& options : {JobOptions{.max_run = 5s},
+                                    {.max_run = 5s, .retries = 3, .retry_delay = 4s},
+                                    {.retries = 3, .max_retry_delay = 10s},
+                                    {.overlap = Overlap::kQueue, .recoveries = 10}}) {
+    EXPECT_THAT(Scheduler(client).Add("job", CronTimes::Every(1s).value(), [] {}, options), IsOk());
+  }
+}
+
 TEST_F(AddedJobsTest, TheDefaultTtlIsLoweredToMaxTtl) {
   std::atomic<bool> has_run = false;
   Scheduler scheduler(NewClient({.nodes = nodes_.urls(), .max_ttl = 2s}));

@@ -1,25 +1,14 @@
 // What Scheduler records and reports for each scheduled time: at deploys, outages and restarts.
 #include <sys/resource.h>
 
-#include "server/suite.h"
+#include "jobs/core/job_state.h"
+#include "server/jobs/periods.h"
 
 namespace holdfast::testing::job_outcomes_test {
 namespace {
 
+using namespace periods;
 using GapKind = JobRecord::Gap::Kind;
-
-sys_seconds Now() { return std::chrono::floor<seconds>(std::chrono::system_clock::now()); }
-
-CronTimes Every(seconds period) { return CronTimes::Every(period).value(); }
-
-// Returns a period of at least `least` whose times are ten minutes or more from now.
-seconds PeriodFrom(seconds least) {
-  const auto phase = [](seconds period) { return Now().time_since_epoch() % period; };
-  while (phase(least) < 10min || phase(least) > least - 10min) ++least;
-  return least;
-}
-
-sys_seconds LastTimeOf(seconds period) { return Now() - Now().time_since_epoch() % period; }
 
 // A running scheduler with a log.
 class Host {

@@ -309,8 +309,8 @@ class Scheduler {
   // further calls for the job in that time cause no further run. With Overlap::kQueue, the run
   // waits for up to 10 s for the previous run to end. A job's runs never start out of order, so the
   // extra run displaces an earlier one that is still to be caught up or recovered, or that `spread`
-  // delays. Errors: kNotFound if this scheduler has no such job. kCancelled if the client is
-  // closed, and
+  // delays.
+  // Errors: kNotFound if this scheduler has no such job. kCancelled if the client is closed, and
   //   kFailedPrecondition if it was created before a fork.
   absl::Status RunNow(std::string_view job);
 

@@ -56,10 +56,9 @@ void DescribeUnfinishedRun(const JobRecord::Run& run, Failure& failure) {
   failure.kind = Failure::Kind::kHeld;
   failure.holder = run.owner;
   failure.outcome = kOutcomeUnfinished;
-  failure.summary = absl::StrCat("this run has not finished: ", Visible(run.owner),
-                                 " started it at ", FormatUtc(run.began),
-                                 ", and may still be at work. Try again later, to get its result "
-                                 "or to take it over");
+  failure.summary =
+      absl::StrCat("this run has not finished: ", Visible(run.owner), " started it at ",
+                   FormatUtc(run.began), ", and may still hold the lock");
   failure.votes.clear();
 }
 

@@ -133,7 +133,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.sharing_progress = {};
   call.run_check_progress.recorded_nonces.clear();
   call.run_check_progress.start = {};
-  call.run_check_progress.has_extended_wait = false;
+  call.run_check_progress.awaits_result = false;
   call.keeping.unreleased.clear();
   call.survival = {};
   if (call_id != 0) cancellable_[call_id] = &call;
@@ -559,6 +559,9 @@ void Acquirer::FailAfterRelease(Acquisition& call, TimePoint now) {
 
 void Acquirer::FailCall(Acquisition& call, Failure failure, TimePoint now) {
   failure.may_stay_taken = kept_locks_.MayStayTaken(call);
+  if (failure.kind == Failure::Kind::kHeld && call.run_check_progress.awaits_result) {
+    failure.outcome = kOutcomeUnfinished;
+  }
   absl::Status status = MakeFailure(Joined(call.names), failure);
   event_reporter_.OnAcquireFailed(call, failure.kind, status, now);
   FinishCall(call, std::move(status));

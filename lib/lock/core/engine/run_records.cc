@@ -93,9 +93,9 @@ void RunRecords::StartRunCheck(Acquisition& call, TimePoint now) {
 NextAction RunRecords::DecideRunCheck(Acquisition& call, TimePoint now) {
   const Round& round = *call.run_check_progress.round;
   const AcquireOptions& options = *call.options;
-  const bool awaits_result =
-      round.job.next_start && options.wait.count() > 0 && options.firing->waits_for_result;
-  if (awaits_result && !std::exchange(call.run_check_progress.has_extended_wait, true)) {
+  const bool awaits_result = round.job.next_start && options.firing->waits_for_result;
+  const bool is_new = awaits_result && !std::exchange(call.run_check_progress.awaits_result, true);
+  if (is_new && options.wait.count() > 0) {
     call.deadline = std::max(call.deadline, now + options.ttl + kTimeToTakeOver);
   }
   const int running = round.job.running.count();

@@ -29,7 +29,8 @@ absl::Status CheckRetryDelays(const JobOptions& options, const RetryOptionNames&
     return core::InvalidArgument(
         absl::StrCat("no retry can start, because the ", describe(names.max_run, options.max_run),
                      " ends the whole run before the ", delay, " is over"),
-        {absl::StrCat("Shorten ", names.retry_delay, ", or raise ", names.max_run)});
+        {absl::StrCat("Shorten ", names.retry_delay, ", or raise ", names.max_run,
+                      ", or set the job's retries to 0")});
   }
   if (options.max_retry_delay.count() == 0) return absl::OkStatus();
   if (options.retry_delay.count() > 0 && options.retry_delay <= options.max_retry_delay) {
@@ -39,7 +40,7 @@ absl::Status CheckRetryDelays(const JobOptions& options, const RetryOptionNames&
       absl::StrCat("the ", delay, " cannot double up to the ",
                    describe(names.max_retry_delay, options.max_retry_delay)),
       {absl::StrCat("Set ", names.retry_delay, " to the first pause, and ", names.max_retry_delay,
-                    " to the longest")});
+                    " to the longest, or to 0 for equal pauses")});
 }
 
 }  // namespace holdfast::detail

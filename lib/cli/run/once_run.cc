@@ -9,7 +9,6 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "base/remedies.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -124,10 +123,11 @@ void OnceRun::NoteStart(const Lock& lock) {
 // The command's status may be 0, which would tell the caller that the job has done its work.
 void OnceRun::NoteStop(RunResult& result) const {
   result.ending = {kExitSignal + result.stopped_by, result.stopped_by};
-  result.status = absl::CancelledError(absl::StrCat(
-      Printable(name()), ": the run counts as failed, because a signal has told it to stop"));
-  if (!MayBeRecovered(result)) return;
-  result.status = core::WithRemedies(result.status, {"The next call for this run will recover it"});
+  const char* const what =
+      MayBeRecovered(result)
+          ? ": a signal has interrupted the run. The next call for this run can recover it"
+          : ": the run counts as failed, because a signal has told it to stop";
+  result.status = absl::CancelledError(Printable(name()) + what);
 }
 
 bool OnceRun::MayBeRecovered(const RunResult& result) const {

@@ -57,7 +57,8 @@ ExitStatus ReportEarlierFailure(const RunCommand& run, const absl::Status& refus
   core::Remedies remedies = {"`holdfast jobs history` shows the job's runs"};
   if (has_died && !has_recoveries) {
     remedies.emplace_back(
-        "If the work is safe to repeat, --recoveries lets a retry finish such a run");
+        "If the work is safe to repeat, add --recoveries to all calls, so that retries can finish "
+        "later runs");
   }
   const absl::Status error = core::WithRemedies(MakeError(run.names.front(), shown), remedies);
   return ReportError(error, kExitFlaws, run.common.json);

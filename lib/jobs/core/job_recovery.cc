@@ -10,11 +10,26 @@ bool IsLockFree(const JobNodes& nodes) {
   return nodes.QuorumAgrees([](const JobNode& node) { return node.is_open && !node.is_locked; });
 }
 
+bool WouldAcceptRecovery(const JobSpec& spec, const JobNode& node, JobTime time) {
+  return node.LatestForgottenTime(spec.lost_votes_policy) < time &&
+         node.run_entries.AcceptsRecovery(time, spec.recoveries);
+}
+
 int CountNodesAcceptingRecovery(const JobSpec& spec, const JobNodes& nodes, JobTime time) {
-  return nodes.Count([&](const JobNode& node) {
-    return node.is_open && node.LatestForgottenTime(spec.lost_votes_policy) < time &&
-           node.run_entries.AcceptsRecovery(time, spec.recoveries);
-  });
+  return nodes.Count(
+      [&](const JobNode& node) { return node.is_open && WouldAcceptRecovery(spec, node, time); });
+}
+
+const char* WhyAbandoned(const JobSpec& spec, const JobState& state, const JobNodes& nodes,
+                         const StartedRun& last_start) {
+  const JobTime time = last_start.scheduled_time();
+  if (last_start.recovery() >= spec.recoveries) return "it has used all its recoveries";
+  if (state.pause().paused || state.pause().at >= time) return "the job was paused";
+  if (spec.lost_votes_policy == Unknown::kSkip && time <= nodes.LatestTimeWithLostVotes()) {
+    return "the servers may have lost its record in a restart or failover (`unknown: run` accepts "
+           "that)";
+  }
+  return "a later run has started or was given up, or the schedule has changed";
 }
 
 }  // namespace
@@ -32,6 +47,27 @@ std::optional<InterruptedRun> FindInterruptedRun(const JobSpec& spec, const JobS
   if (accepting < nodes.quorum()) return std::nullopt;
   return InterruptedRun{.last_start = runs.back(),
                         .is_refused_by_some_node = accepting < nodes.Count(&JobNode::is_open)};
+}
+
+std::optional<AbandonedRun> FindAbandonedRun(const JobSpec& spec, const JobState& state,
+                                             const JobNodes& nodes) {
+  if (spec.recoveries == 0) return std::nullopt;
+  std::vector<StartedRun> runs = nodes.KnownRuns(state);
+  if (runs.empty()) return std::nullopt;
+  const auto is_interrupted = [&nodes](const StartedRun& start) {
+    return start.is_open() && (start.run.ended || !nodes.MayBeInProgress(start));
+  };
+  if (!is_interrupted(runs.back())) {
+    const JobTime latest_time = runs.back().scheduled_time();
+    std::erase_if(runs, [&](const StartedRun& start) { return start.run.planned >= latest_time; });
+  }
+  if (runs.empty() || !is_interrupted(runs.back())) return std::nullopt;
+
+  const int refusing = nodes.Count([&](const JobNode& node) {
+    return !WouldAcceptRecovery(spec, node, runs.back().scheduled_time());
+  });
+  if (std::ssize(nodes.all()) - refusing >= nodes.quorum()) return std::nullopt;
+  return AbandonedRun{runs.back(), WhyAbandoned(spec, state, nodes, runs.back())};
 }
 
 std::optional<JobVerdict> DecideUnreportedRun(const JobSpec& spec, const JobNodes& nodes,

@@ -22,6 +22,16 @@ struct InterruptedRun {
 std::optional<InterruptedRun> FindInterruptedRun(const JobSpec& spec, const JobState& state,
                                                  const JobNodes& nodes, JobTime pending_time);
 
+// An interrupted run whose recovery so many nodes refuse that no quorum is left.
+struct AbandonedRun {
+  StartedRun last_start;
+  const char* reason;  // For the log.
+};
+
+// Returns such a run if it is the job's latest, or the one before that.
+std::optional<AbandonedRun> FindAbandonedRun(const JobSpec& spec, const JobState& state,
+                                             const JobNodes& nodes);
+
 // Decides about the pending `time` of a job whose runs must all finish, if some node has an open
 // record for it, and a quorum would accept a recovery. Otherwise returns nullopt. Giving that time
 // up would make the nodes that have missed the record refuse the recovery.

@@ -97,7 +97,7 @@ bool ShowsDeadRun(const absl::Status& refusal) {
 
 ExplainedRefusal ExplainRefusal(const Firing& run, Failure refusal, const JobNodes& nodes,
                                 const JobState& state) {
-  if (!nodes.has_quorum() || refusal.paused) return {std::move(refusal)};
+  if (!nodes.has_quorum()) return {std::move(refusal)};
   RefusedRun trace = {.time = run.instant, .window = run.apart, .refused_at = nodes.QuorumClock()};
   const bool is_taken = refusal.kind == Failure::Kind::kAlreadyRun;
   if (!is_taken && refusal.kind != Failure::Kind::kHeld) {
@@ -107,12 +107,16 @@ ExplainedRefusal ExplainRefusal(const Firing& run, Failure refusal, const JobNod
 
   std::vector<StartedRun> runs = nodes.KnownRuns(state);
   const StartedRun* const closest = ClosestRun(runs, trace.time);
-  if (closest != nullptr && trace.Covers(closest->scheduled_time())) {
+  const bool has_started = closest != nullptr && trace.Covers(closest->scheduled_time());
+  // A pause is routine, unless it has ended the recovery of this very run (J26).
+  const bool needs_recovery = has_started && run.recoveries > 0 && closest->is_open();
+  if (refusal.paused && !needs_recovery) return {std::move(refusal)};
+  if (has_started) {
     const bool needs_no_lock = run.overlap == Overlap::kAllow || closest->run.overlaps;
     const bool may_be_running = needs_no_lock || nodes.MayBeInProgress(*closest);
     const bool seems_dead = !closest->run.ended && !may_be_running;
     const bool is_over = closest->run.ended || seems_dead;
-    const bool awaits_result = run.recoveries > 0 && run.waits_for_result && closest->is_open();
+    const bool awaits_result = needs_recovery && run.waits_for_result;
     if (awaits_result && !(is_taken && is_over)) {
       DescribeUnfinishedRun(closest->run, refusal);
       return {std::move(refusal)};

@@ -311,6 +311,7 @@ ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& node
   const JobTimes times = UnsettledTimes(state_, spec_.times());
   LogZoneShift();
   NoteAwaitedTime(time, times);
+  LogAbandonedRun(nodes);
   const JobTime due_at = time + spec_.delay;
   const std::optional<InterruptedRun> interrupted =
       own_runs_.empty() ? FindInterruptedRun(spec_, state_, nodes, time) : std::nullopt;
@@ -361,7 +362,8 @@ ScheduledJob::NextStep ScheduledJob::Recover(const InterruptedRun& interrupted) 
   if (recovery_.nonce != last.nonce) {
     recovery_ = {.nonce = last.nonce};
     pending_run_ = {};
-    const std::string how = last.run.ended ? last.run.outcome : "no result, and no lock";
+    const std::string how =
+        last.run.ended ? last.run.outcome : "no result was stored before its lock ended";
     reporter_.Log(spec_, absl::StrCat("the run of ", JobTimeText(last.scheduled_time()), " by ",
                                       Visible(last.run.owner), " was interrupted (", how,
                                       "), so one host will start it again"));
@@ -370,6 +372,15 @@ ScheduledJob::NextStep ScheduledJob::Recover(const InterruptedRun& interrupted) 
   pending_run_.is_recovery = true;
   return ApplyVerdict({.kind = JobVerdict::Kind::kAttempt,
                        .is_refused_by_some_node = interrupted.is_refused_by_some_node});
+}
+
+void ScheduledJob::LogAbandonedRun(const JobNodes& nodes) {
+  const std::optional<AbandonedRun> abandoned = FindAbandonedRun(spec_, state_, nodes);
+  if (!abandoned || abandoned->last_start.nonce == logged_abandoned_nonce_) return;
+  logged_abandoned_nonce_ = abandoned->last_start.nonce;
+  reporter_.Log(spec_,
+                absl::StrCat("the run of ", JobTimeText(abandoned->last_start.scheduled_time()),
+                             " was interrupted, and will not be recovered: ", abandoned->reason));
 }
 
 void ScheduledJob::LogZoneShift() {

@@ -178,6 +178,8 @@ class ScheduledJob {
   NextStep Recover(const InterruptedRun& interrupted);
   // Whether the recovery of this run goes before the later runs that are due.
   bool MayDelayLaterRuns(const InterruptedRun& interrupted) const;
+  // Logs once that an interrupted run can no longer be recovered.
+  void LogAbandonedRun(const JobNodes& nodes);
   // Logs that the job record was settled by other rules of the zone, unless that is known (J25).
   void LogZoneShift();
   // Updates `awaited_`. `time` is the pending time, and the first of `times`.
@@ -259,6 +261,7 @@ class ScheduledJob {
   milliseconds logged_zone_shift_{0};
   PendingRun pending_run_;  // The oldest run without an outcome, once it is due.
   Recovery recovery_;
+  std::string logged_abandoned_nonce_;  // That of the last start that LogAbandonedRun() has logged.
   // When the job fell behind its schedule: some run has been due ever since. kJobNever while no run
   // is due.
   JobTime behind_schedule_since_ = kJobNever;

@@ -99,7 +99,7 @@ TEST_F(RunRecoveryTest, AWaitingHostTakesOverAfterSigterm) {
   first->Signal(SIGTERM);
   const Finished stopped = first->Wait();
   EXPECT_EQ(stopped.signal, SIGTERM) << stopped;
-  EXPECT_THAT(stopped.err, HasSubstr("The next call for this run will recover it"));
+  EXPECT_THAT(stopped.err, HasSubstr("The next call for this run can recover it"));
   const Finished recovered = second.Wait();
   EXPECT_EQ(recovered.exit_status, 0) << recovered;
   EXPECT_THAT(recovered.out, HasSubstr("recovery 1\n"));
@@ -122,6 +122,16 @@ TEST_F(RunRecoveryTest, ACommandThatDiesOfAForwardedSighupIsStopped) {
   first->Signal(SIGHUP);
   EXPECT_EQ(first->Wait().signal, SIGHUP);
   EXPECT_EQ(Run(Recoverable(kShow)).out, "recovery 1\n");
+}
+
+TEST_F(RunRecoveryTest, APauseThatEndsTheRecoveryIsNoSuccess) {
+  const auto first = StartRun(Recoverable(kHang));
+  ASSERT_EQ(Run({"jobs", "pause", "job"}).exit_status, 0);
+  first->Signal(SIGTERM);
+  EXPECT_EQ(first->Wait().signal, SIGTERM);
+  const Finished retry = Run(Recoverable(kShow));
+  EXPECT_EQ(retry.exit_status, 1) << retry;
+  EXPECT_THAT(retry.err, HasSubstr("no further recovery is possible"));
 }
 
 TEST_F(RunRecoveryTest, ARunThatHasLostItsLockIsRecovered) {

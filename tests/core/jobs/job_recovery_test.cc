@@ -371,6 +371,29 @@ TEST_F(RecoveringSchedulerTest, AnOutageRestartsTheThreeSeconds) {
   }
 }
 
+TEST_F(RecoveringSchedulerTest, ItLogsOnceThatARunHasUsedAllItsRecoveries) {
+  const Node spent = {"20002:a2:3:22000:::alice\t2\n20000:a0:1:20000:::alice\t0"};
+  EXPECT_EQ(Attempt({{.entries = spent.entries, .lock = "a2:3:alice"}}), 0);
+  EXPECT_THAT(host_.log, IsEmpty()) << "the last recovery is still in progress";
+  job_.state().MergeFact(Start(2));
+  EXPECT_EQ(Attempt({spent}), 0);
+  EXPECT_EQ(Attempt({spent}), 0);
+  EXPECT_THAT(host_.log, ElementsAre(HasSubstr("will not be recovered: it has used all")));
+}
+
+TEST_F(RecoveringSchedulerTest, ItLogsThatALaterRunHasEndedTheRecovery) {
+  host_.now = At(35'000);
+  Decide({{absl::StrCat("30000:c1:2:30000:31000:ok:bob\t0\n", kStopped)}});
+  EXPECT_THAT(host_.log, ElementsAre(HasSubstr("will not be recovered: a later run")));
+}
+
+TEST_F(RecoveringSchedulerTest, ItLogsNoLossForARecoveredRunOrWhileAQuorumIsPossible) {
+  const Node skipped = {absl::StrCat("24000:::24000::closed late:\n", kStopped)};
+  Decide({{kStopped}, skipped, kDown});
+  Decide({{kRecovered}, {kRecovered}, {kRecovered}});
+  EXPECT_THAT(host_.log, Each(Not(HasSubstr("will not be recovered"))));
+}
+
 TEST_F(RecoveringSchedulerTest, ARunWithSeveralStartsElsewhereIsReportedOnce) {
   host_.now = At(15'000);
   Decide({{}});

@@ -280,9 +280,11 @@ void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& 
                            "), so that the command is dead before the lock expires; raise the ttl"),
               reader);
   }
-  reader.Report(
-      PlaceOfKey(map, "retryDelay"),
-      detail::CheckRetryDelays(entry.options, {"retryDelay", "maxRetryDelay", "maxHold"}));
+  if (entry.enabled) {
+    reader.Report(
+        PlaceOfKey(map, "retryDelay"),
+        detail::CheckRetryDelays(entry.options, {"retryDelay", "maxRetryDelay", "maxHold"}));
+  }
   reader.Report(PlaceOfKey(map, "recoveries"), CheckRecoveriesOfJob(entry));
   WarnOfConfiguredTtl(map, entry, reader);
 }

@@ -20,8 +20,8 @@
 #include "holdfast/detail/stoppable.h"
 #include "holdfast/errors.h"
 #include "jobs/core/job_host.h"
+#include "jobs/core/job_retries.h"
 #include "jobs/core/job_time.h"
-#include "jobs/job_retries.h"
 #include "jobs/scheduler_io.h"
 #include "lock/client_state.h"
 #include "lock/core/failure.h"
@@ -240,8 +240,8 @@ void InProcessRun::OnReturned(const CallEnd& end) {
   }
   net::AwaitStop(
       strand(), {context_.stop, stop}, [self = shared_from_this()] { self->Retry(); },
-      PauseBeforeRetry(started_run_.run.retries + 1, entry_->options.retry_delay,
-                       entry_->options.max_retry_delay));
+      core::PauseBeforeRetry(started_run_.run.retries + 1, entry_->options.retry_delay,
+                             entry_->options.max_retry_delay));
 }
 
 // The job's history has only the code of an error, because its message may contain secrets.

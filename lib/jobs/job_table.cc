@@ -8,8 +8,8 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "holdfast/detail/ttl.h"
+#include "jobs/core/job_retries.h"
 #include "jobs/core/scheduler_heartbeat.h"
-#include "jobs/job_retries.h"
 #include "jobs/job_stats.h"
 #include "jobs/scheduler_io.h"
 #include "lock/core/limits.h"
@@ -27,7 +27,9 @@ absl::Status CheckJobToAdd(const std::string& job, const JobOptions& options) {
   status.Update(core::CheckRange("retry_delay", options.retry_delay, kNone, kDay));
   status.Update(core::CheckNumber("retries", options.retries, 0, kMostJobRetries));
   status.Update(core::CheckRange("max_retry_delay", options.max_retry_delay, kNone, kDay));
-  status.Update(CheckRetryDelays(options, {"retry_delay", "max_retry_delay", "max_run"}));
+  status.Update(core::CheckRetryDelays(
+      {options.retries, options.retry_delay, options.max_retry_delay, options.max_run},
+      {"retry_delay", "max_retry_delay", "max_run"}));
   status.Update(core::CheckRecoveries(options.recoveries, options.overlap));
   const std::chrono::milliseconds ttl =
       ResolveTtl({.ttl = options.ttl, .max_hold = options.max_run});

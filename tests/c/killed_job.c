@@ -1,6 +1,6 @@
 // Starts a run of the job "job" with one recovery, prints its fencing token, and is killed.
 // Arguments: the configuration, and the scheduled time in ms since 1970.
-#define _POSIX_C_SOURCE 200809L
+#define _POSIX_C_SOURCE 200809L  // NOLINT(bugprone-reserved-identifier)
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>

@@ -42,8 +42,8 @@ set(folders
   "cli/jobs/file: base net lock/core jobs/core jobs/cron config cli/common cli/jobs"
   "cli/jobs/daemon: base metrics net lock/core jobs/core jobs/cron jobs/admin jobs config cli/common
     cli/jobs cli/run cli/jobs/file"
-  "cli/jobs/command: base net lock/core jobs/core jobs/cron jobs config cli/common cli/jobs
-    cli/jobs/file cli/jobs/daemon"
+  "cli/jobs/command: base net lock/core jobs/core jobs/cron jobs/admin jobs config cli/common
+    cli/jobs cli/jobs/file cli/jobs/daemon"
   "cli/nodes: base net lock/core cli/common"
   "cli/bench: base metrics net lock/core cli/common cli/nodes"
   "cli: base cli/common")

@@ -25,8 +25,8 @@
 #include "cli/run/supervisor.h"
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/detail/client_access.h"
+#include "jobs/core/job_retries.h"
 #include "jobs/core/refused_run.h"
-#include "jobs/job_retries.h"
 #include "net/clock.h"
 
 namespace holdfast::cli {
@@ -177,7 +177,7 @@ RunResult OnceRun::Try(HeldRun& hold, const ChildPlan& plan) {
 bool OnceRun::AwaitRetry(const HeldRun& hold, RunResult& result) {
   if (result.outcome == kOutcomeOk || result.lost || tries_ > order_.retries) return false;
   const std::chrono::milliseconds pause =
-      detail::PauseBeforeRetry(tries_, order_.retry_delay, order_.max_retry_delay);
+      core::PauseBeforeRetry(tries_, order_.retry_delay, order_.max_retry_delay);
   std::optional<RetryObstacle> obstacle = FindRetryObstacle(hold, result, pause);
   if (!obstacle) {
     const std::chrono::milliseconds took = TimeSince(try_began_);

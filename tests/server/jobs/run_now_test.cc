@@ -1,6 +1,6 @@
 // Extra runs outside a job's schedule, and the pauses between the retries of a run.
+#include "jobs/core/job_retries.h"
 #include "jobs/core/job_state.h"
-#include "jobs/job_retries.h"
 #include "server/jobs/either_scheduler.h"
 
 namespace holdfast::testing::run_now_test {
@@ -161,12 +161,11 @@ TEST_P(RunNowTest, ThePausesBetweenItsRetriesDouble) {
 INSTANTIATE_TEST_SUITE_P(, RunNowTest, ::testing::Bool(), RunNowTest::NameOf);
 
 TEST(RetryPauseTest, ItDoublesOnlyUpToALimit) {
-  using detail::PauseBeforeRetry;
-  EXPECT_EQ(PauseBeforeRetry(1, 10s, 1min), 10s);
-  EXPECT_EQ(PauseBeforeRetry(3, 10s, 1min), 40s);
-  EXPECT_EQ(PauseBeforeRetry(4, 10s, 1min), 1min);
-  EXPECT_EQ(PauseBeforeRetry(100, 1ms, 24h), 24h);
-  EXPECT_EQ(PauseBeforeRetry(100, 10s, 0s), 10s);
+  EXPECT_EQ(core::PauseBeforeRetry(1, 10s, 1min), 10s);
+  EXPECT_EQ(core::PauseBeforeRetry(3, 10s, 1min), 40s);
+  EXPECT_EQ(core::PauseBeforeRetry(4, 10s, 1min), 1min);
+  EXPECT_EQ(core::PauseBeforeRetry(100, 1ms, 24h), 24h);
+  EXPECT_EQ(core::PauseBeforeRetry(100, 10s, 0s), 10s);
 }
 
 }  // namespace

@@ -23,8 +23,8 @@
 #include "cli/jobs/daemon/run_words.h"
 #include "cli/jobs/file/files.h"
 #include "config/exclude.h"
+#include "jobs/core/job_retries.h"
 #include "jobs/cron/zone.h"
-#include "jobs/job_retries.h"
 #include "lock/core/admission/lock_timing.h"
 #include "net/system.h"
 
@@ -109,7 +109,7 @@ std::chrono::milliseconds TimeLimitOf(const Job& job) {
       job.settings.timeout + job.settings.grace.value_or(core::kLongestDefaultGrace);
   std::chrono::milliseconds all_attempts = attempt;
   for (int retry = 1; retry <= options.retries; ++retry) {
-    all_attempts += detail::PauseBeforeRetry(retry, options.retry_delay, options.max_retry_delay);
+    all_attempts += core::PauseBeforeRetry(retry, options.retry_delay, options.max_retry_delay);
     all_attempts += attempt;
   }
   return options.max_run.count() > 0 ? std::min(all_attempts, options.max_run) : all_attempts;

@@ -11,7 +11,7 @@
 #include "config/choices.h"
 #include "holdfast/detail/ttl.h"
 #include "holdfast/options.h"
-#include "jobs/job_retries.h"
+#include "jobs/core/job_retries.h"
 #include "lock/core/limits.h"
 
 namespace holdfast::cli {
@@ -281,9 +281,11 @@ void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& 
               reader);
   }
   if (entry.enabled) {
-    reader.Report(
-        PlaceOfKey(map, "retryDelay"),
-        detail::CheckRetryDelays(entry.options, {"retryDelay", "maxRetryDelay", "maxHold"}));
+    const JobOptions& options = entry.options;
+    const core::RetryOptions retries = {options.retries, options.retry_delay,
+                                        options.max_retry_delay, options.max_run};
+    reader.Report(PlaceOfKey(map, "retryDelay"),
+                  core::CheckRetryDelays(retries, {"retryDelay", "maxRetryDelay", "maxHold"}));
   }
   reader.Report(PlaceOfKey(map, "recoveries"), CheckRecoveriesOfJob(entry));
   WarnOfConfiguredTtl(map, entry, reader);

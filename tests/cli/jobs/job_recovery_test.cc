@@ -90,8 +90,10 @@ TEST_F(JobRecoveryTest, TheFlagWithinTheJobsOwnRunCausesAWarningUnlessTheJobHasT
   Process& host =
       Schedule(line + "2 -- echo same\n" + line + "3 -- echo other", "recoveries: 2, ttl: 30s");
   ASSERT_TRUE(Logs(host, "other\n"));
-  EXPECT_THAT(host.out(),
-              ContainsRegex("\\)\nsame\n[^\n]*--recoveries has no effect[^\n]*\nother"));
+  // The scheduler's own lines may come in between.
+  const std::size_t first_warning = host.out().find("--recoveries has no effect");
+  EXPECT_LT(host.out().find("same\n"), first_warning) << host.out();
+  EXPECT_LT(first_warning, host.out().find("other\n")) << host.out();
 }
 
 TEST_F(JobRecoveryTest, TheRetryDelayDoublesAndTheTimeLimitCountsThat) {

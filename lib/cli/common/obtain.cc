@@ -159,8 +159,9 @@ core::Remedies RemediesForRefusal(const std::string& name, const absl::Status& s
   }
   if (!IsHeldByOther(status)) return {};
   if (options.once) return {"To wait until the lock is free, use -w TIME instead of -n"};
-  if (IsUnfinishedRun(status))
+  if (IsUnfinishedRun(status)) {
     return {"To wait until the run has ended, allow more time with -w TIME"};
+  }
   return {"Try again later, or wait longer with -w TIME"};
 }
 

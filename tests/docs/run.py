@@ -14,6 +14,8 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
+import yaml
+
 import benchmarks
 import builds
 import c
@@ -74,7 +76,8 @@ def check_jobs(world: World, block: Block) -> None:
     """The file of `holdfast schedule`."""
     write(world.folder / "jobs.yaml", block.text)
     end = world.run(["holdfast", "schedule", "--check", "jobs.yaml"])
-    if end.returncode or "nightly-report" not in end.stdout:
+    jobs = yaml.safe_load(block.text)["jobs"]
+    if end.returncode or not all(job in end.stdout for job in jobs):
         raise Wrong(end.stdout)
 
 

@@ -35,7 +35,7 @@
 --                             or they are 31 days old.
 --   'FIRED' or 'UNSURE'       The latest run record is already this attempt's, for this time.
 --   {'OPEN', owner, number, time, holds_lock}
---                             Only with 'recover': this very run has no result yet, or was interrupted. A recovery needs
+--                             Only with 'recover': this run has no result yet, or was interrupted. A recovery needs
 --                             at least this number and time. holds_lock is 1 if the run may still be in progress.
 --   {'DONE', owner, outcome}  The entry with this owner and outcome blocks the time.
 --   {'RUNS', owner, began}    Only for a check: the attempt of the latest run record still holds the lock.

@@ -123,8 +123,8 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
 }
 
 void ScheduledJob::AdjustToClockSetBack(JobTime now) {
-  for (JobTime* const time :
-       {&schedule_effective_from_, &no_catch_up_before_, &pending_run_.waiting_since}) {
+  for (JobTime* const time : {&schedule_effective_from_, &no_catch_up_before_,
+                              &pending_run_.waiting_since, &last_abandoned_time_}) {
     *time = std::min(*time, now);
   }
   reporter_.AdjustToClockSetBack(now);
@@ -376,10 +376,10 @@ ScheduledJob::NextStep ScheduledJob::Recover(const InterruptedRun& interrupted) 
 
 void ScheduledJob::LogAbandonedRun(const JobNodes& nodes) {
   const std::optional<AbandonedRun> abandoned = FindAbandonedRun(spec_, state_, nodes);
-  if (!abandoned || abandoned->last_start.nonce == logged_abandoned_nonce_) return;
-  logged_abandoned_nonce_ = abandoned->last_start.nonce;
+  if (!abandoned || abandoned->last_start.scheduled_time() <= last_abandoned_time_) return;
+  last_abandoned_time_ = abandoned->last_start.scheduled_time();
   reporter_.Log(spec_,
-                absl::StrCat("the run of ", JobTimeText(abandoned->last_start.scheduled_time()),
+                absl::StrCat("the run of ", JobTimeText(last_abandoned_time_),
                              " was interrupted, and will not be recovered: ", abandoned->reason));
 }
 

@@ -261,7 +261,7 @@ class ScheduledJob {
   milliseconds logged_zone_shift_{0};
   PendingRun pending_run_;  // The oldest run without an outcome, once it is due.
   Recovery recovery_;
-  std::string logged_abandoned_nonce_;  // That of the last start that LogAbandonedRun() has logged.
+  JobTime last_abandoned_time_{};  // The latest scheduled time that LogAbandonedRun() has logged.
   // When the job fell behind its schedule: some run has been due ever since. kJobNever while no run
   // is due.
   JobTime behind_schedule_since_ = kJobNever;

@@ -39,6 +39,7 @@ void RecoveringUser::CallSoon() {
 
 // A new process often finds servers that have not loaded the scripts of jobs.
 void RecoveringUser::CallOnce(JobTime run) {
+  may_repeat_call_ = true;
   After(kTimeToConnect, [this, run] {
     if (random_.Chance(50)) {
       for (const auto& node : stage_.nodes) node->ForgetScriptsOfJobs();
@@ -125,6 +126,10 @@ void RecoveringUser::OnRefused(const absl::Status& status) {
   stage_.findings.Expect(!is_recoverable || !IsAlreadyRun(status), Checker::kFirings,
                          "a run that may yet be recovered counts as already run");
   CheckWait(status);
+  // A model's connection takes so few requests that a quick series of attempts can fill it.
+  if (IsNoQuorum(status) && std::exchange(may_repeat_call_, false)) {
+    return After(kTimeToConnect, [this] { Call(run_); });
+  }
   if (!IsRefusal(status)) return CallSoon();
   Sync(nullptr, [this, status](const JobNodes& nodes, const JobState& record) {
     const Failure refusal = GetFailure(status).value_or(Failure());

@@ -51,8 +51,10 @@ void RecoveryScene::Partition(ModelClient& client, nanoseconds length) {
 
 void RecoveryScene::Redeliver() {
   ModelClient& client = add_client_();
-  // With a window, a node that has the record of a dead attempt may refuse the run for good.
-  if (stage_.shape.is_partitioned && window_ == 0ms) Partition(client, 2s);
+  // With a window, a node that has the record of a dead attempt may refuse the run for good. So
+  // does one that has the late result of an earlier start, and has missed the next start.
+  const bool needs_all_nodes = window_ > 0ms || starts_.HasFinished(last_run_);
+  if (stage_.shape.is_partitioned && !needs_all_nodes) Partition(client, 2s);
   const RunStarts::Start* const last = starts_.LastOf(last_run_);
   const bool is_finished = last != nullptr && last->state == RunStarts::Start::State::kFinished;
   is_start_owed_ =

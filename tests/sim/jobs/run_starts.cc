@@ -77,6 +77,8 @@ void RunStarts::OnEnd(int node, std::span<const std::string> arguments) {
   if (start == nullptr) return;
   if (arguments[kOutcomeOfEnded] == kOutcomeLost && start->result != kOutcomeMaxHold) {
     start->is_corrected = true;
+    // The lock cannot have expired yet, so it was gone before, as after an eviction.
+    if (setup_.now() < start->valid_until) start->was_stored_under_lock = false;
     return;
   }
   if (start->state != Start::State::kFinished) return;

@@ -127,7 +127,8 @@ void RecoveringUser::OnRefused(const absl::Status& status) {
                          "a run that may yet be recovered counts as already run");
   CheckWait(status);
   // A model's connection takes so few requests that a quick series of attempts can fill it.
-  if (IsNoQuorum(status) && std::exchange(may_repeat_call_, false)) {
+  const bool lacks_votes = IsNoQuorum(status) || IsUndecided(status);
+  if (lacks_votes && std::exchange(may_repeat_call_, false)) {
     return After(kTimeToConnect, [this] { Call(run_); });
   }
   if (!IsRefusal(status)) return CallSoon();

@@ -91,7 +91,7 @@ class RecoveringUser final : public LeaseObserver {
   Start* start_ = nullptr;
   TimePoint lost_at_ = kNever;
   bool is_lost_ = false;
-  bool may_repeat_call_ = false;  // Whether CallOnce() has a second try after a lack of nodes.
+  bool may_repeat_call_ = false;  // Whether CallOnce() has a second try after a lack of votes.
 };
 
 }  // namespace holdfast::core

@@ -152,7 +152,7 @@ void AddTimesOfBadOutcomes(const JobRecord& job, const std::string& labels, JobS
   std::map<JobOutcome::Kind, JobRecord::Time> latest_unacknowledged;
   std::set<JobRecord::Time> times_of_runs;
   for (const JobOutcome& outcome : JobOutcomes(job)) {
-    // Of a recovered run, only the latest start counts, which comes first.
+    // Only the latest start of a recovered run counts. The list has the newest outcome first.
     if (outcome.run && !times_of_runs.insert(outcome.last).second) continue;
     if (!outcome.acknowledgement) latest_unacknowledged.try_emplace(outcome.kind, outcome.last);
   }

@@ -31,7 +31,8 @@ struct RunEntry {
   std::string ended = {};  // In Unix milliseconds. Empty until the run has ended.
   // How the run ended. In an entry that blocks runs: the reason, such as "paused".
   std::string result = {};
-  // Who has started the run, with any mark (J26), or who has paused or resumed the job.
+  // Who has started the run, or has paused or resumed the job. If the run may be recovered, a tab
+  // and the number of the recovery follow (J26).
   std::string owner = {};
   Trigger trigger = Trigger::kSchedule;  // As stored. AsRun() also allows for earlier formats.
 

@@ -9,6 +9,8 @@ add_library(holdfast_bench_flags INTERFACE)
 target_compile_options(holdfast_bench_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)
 target_link_libraries(holdfast_bench PRIVATE holdfast_bench_flags)
 
+add_subdirectory(data)
+
 # The worker in C is a program of its own, so that the C++ workers do not load a second copy of the library.
 if(TARGET holdfast_c)
   # The project enables only C++, so that compiler takes the file as C.

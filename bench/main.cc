@@ -1,7 +1,7 @@
 // The parts that scripts/bench puts together:
 //   holdfast_bench [GOOGLE-BENCHMARK-OPTION...]
 //       the core by itself; where HOLDFAST_BENCH_NODES names servers (URL URL,URL,URL: sets of
-//       nodes), also pairs on them, and a cache; where HOLDFAST_BENCH_CLUSTER does, on its seats
+//       nodes), also pairs on them; where HOLDFAST_BENCH_CLUSTER does, on its seats
 //   holdfast_bench worker KIND URL,URL HOW   (load/worker.h)
 //       HOW is fenced, lean, seats (of the cluster that the URLs name), impatient (with the
 //       library's own timeout), sleeping (without busy polling), or fresh, waited or service

@@ -86,7 +86,7 @@ targets_for() {
     static) echo holdfast_static ;;
     package) echo holdfast_program holdfast_testing holdfast_c ;;
     bindings) echo holdfast_program ;;
-    bench) echo holdfast_bench holdfast_program ;;
+    bench) echo holdfast_bench{,_data,_hiredis} holdfast_program ;;
     fuzz) echo holdfast_fuzz ;;
     tests|all) echo all ;;
     quick) echo {basics,cli,core,config,jobs}_test ;;

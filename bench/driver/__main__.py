@@ -1,5 +1,6 @@
 """Runs the benchmarks; scripts/bench builds them, installs what they take, and starts this."""
 import argparse
+import re
 import signal
 import subprocess
 import sys
@@ -84,6 +85,7 @@ def parse(arguments: Sequence[str]) -> Options:
     parser.add_argument("--peers", action="store_true")
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--only", default="", help=",".join(MEASURES))
+    parser.add_argument("--rows", default="")
     parser.add_argument("--report", default="")
     parser.add_argument("--micro", nargs=argparse.REMAINDER)
     options = parser.parse_args(arguments, Options())
@@ -97,6 +99,10 @@ def parse(arguments: Sequence[str]) -> Options:
     for name in options.only.split(","):
         if name.startswith("earlier") and not options.against:
             parser.exit(64, f"scripts/bench: --only {name} needs --against COMMIT\n")
+    try:
+        re.compile(options.rows)
+    except re.error as error:
+        parser.exit(64, f"scripts/bench: --rows takes a regular expression: {error}\n")
     return options
 
 
@@ -125,6 +131,8 @@ def main() -> int:
                 "these figures are uncertain; run it again"
             )
         progress(f"{bench.elapsed():.0f} s")
+    if options.rows and not (figures.rows or figures.bounds):
+        raise RuntimeError(f"no row matches '{options.rows}'")
     figures.print_bounds()
     if options.report:
         if not figures.page:

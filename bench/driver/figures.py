@@ -99,13 +99,18 @@ def number(value: float) -> str:
     return f"{value:.3g}" if abs(value) < 10 else f"{value:.1f}"
 
 
+def rounded(value: float) -> str:
+    """Writes large counts in full, and not with an exponent."""
+    return f"{value:.0f}" if abs(value) >= 10_000 else f"{round(value, 3):g}"
+
+
 def named(metric: str, unit: str) -> str:
     return f"{metric}, {unit}" if unit else metric
 
 
 def limit_text(at_least: float, at_most: float) -> str:
     if at_most < math.inf:
-        return f"at most {at_most:g}"
+        return f"at most {at_most:.10g}"
     return f"at least {at_least:g}" if at_least > -math.inf else ""
 
 
@@ -245,7 +250,7 @@ class Figures:
 def bound_line(bound: Bound) -> str:
     word = "ok   " if bound["kept"] else "FAIL "
     value = bound["figure"]
-    figure = "too few samples" if value is None else f"{round(value, 3):g}{bound['unit']}"
+    figure = "too few samples" if value is None else f"{rounded(value)}{bound['unit']}"
     if not bound["bound"]:
         return f"{word} {bound['text']}"
     return f"{word} {bound['text']}: {figure} ({bound['bound']})"

@@ -2,6 +2,7 @@
 import argparse
 import copy
 import os
+import re
 import time
 
 from driver.machine import Cores
@@ -21,6 +22,7 @@ class Options(argparse.Namespace):
     peers: bool
     quick: bool
     only: str
+    rows: str
     report: str
     micro: list[str] | None
 
@@ -31,8 +33,11 @@ class Bench:
     def __init__(self, options: Options) -> None:
         self.options = options
         self.program = options.program
-        self.holdfast = os.path.join(os.path.dirname(options.program), "holdfast")
-        self.c_worker = os.path.join(os.path.dirname(options.program), "holdfast_bench_c")
+        programs = os.path.dirname(options.program)
+        self.holdfast = os.path.join(programs, "holdfast")
+        self.c_worker = os.path.join(programs, "holdfast_bench_c")
+        self.data_worker = os.path.join(programs, "holdfast_bench_data")
+        self.hiredis_worker = os.path.join(programs, "holdfast_bench_hiredis")
         # This folder has the npm peers, and Holdfast's packages in `package` and `python`.
         self.modules = options.modules
         self.has_redis_py = bool(options.python)  # It is that of peers/environment.txt.
@@ -52,6 +57,9 @@ class Bench:
         options.program = os.path.join(self.against, "holdfast_bench")
         options.modules = options.against_modules
         return Bench(options)
+
+    def selects(self, row: str) -> bool:
+        return re.search(self.options.rows, row) is not None
 
     def elapsed(self) -> float:
         return time.monotonic() - self.start

@@ -28,7 +28,7 @@ TITLES = {
     "holding": "Many locks held by automatic extension",
     "core": "The core alone",
     "seats": "Seats of a cluster, beside independent nodes",
-    "data": "Cache and plain commands",
+    "data": "The cache, the Redis client and locks, beside hiredis",
     "fsync": "With and without persistence",
 }
 

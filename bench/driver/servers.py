@@ -181,6 +181,8 @@ class Counters:
     bytes_in: int = 0
     bytes_out: int = 0
     executed: int = 0  # All commands, also those that scripts call.
+    reads: int = 0  # Commands that arrive together take one read, up to 16 kB.
+    connections: int = 0
 
     @classmethod
     def of(cls, servers: Servers, sent: Iterable[str] = SCRIPTS) -> Self:
@@ -194,6 +196,8 @@ class Counters:
             total.bytes_in += int(info["total_net_input_bytes"])
             total.bytes_out += int(info["total_net_output_bytes"])
             total.executed += int(info["total_commands_processed"])
+            total.reads += int(info["total_reads_processed"])
+            total.connections += int(info["total_connections_received"])
             for command in sent:
                 text = info.get(f"cmdstat_{command}", "calls=0,usec=0")
                 fields = dict(field.split("=") for field in text.split(","))
@@ -209,4 +213,6 @@ class Counters:
             self.bytes_in - before.bytes_in,
             self.bytes_out - before.bytes_out,
             self.executed - before.executed,
+            self.reads - before.reads,
+            self.connections - before.connections,
         )

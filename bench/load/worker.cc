@@ -14,7 +14,6 @@
 #include "load/cache_misses.h"
 #include "load/contender.h"
 #include "load/contestant.h"
-#include "load/data_load.h"
 #include "load/die.h"
 #include "load/holder.h"
 #include "load/limit.h"
@@ -211,24 +210,6 @@ Handler HolderHandler(const Setup& setup) {
   };
 }
 
-Handler DataHandler(const Setup& setup) {
-  auto data = std::make_shared<DataLoad>(setup.urls.front());
-  return [data](const std::string& word, std::istream& order, std::ostream& answer) {
-    const int in_flight = ReadNumber(order);
-    const int count = ReadNumber(order);
-    const std::size_t before = AllocatedBytes();
-    Measure(answer, [&] {
-      if (word == "get") data->Get(in_flight, count);
-      if (word == "set") data->Set(in_flight, count);
-      if (word == "commands") data->Commands(in_flight, count);
-      if (word == "pipelines") data->Pipelines(in_flight, count);
-    });
-    const std::size_t after = AllocatedBytes();
-    answer << ", \"kept_bytes\": " << (after > before ? after - before : 0) << "}";
-    return true;
-  };
-}
-
 Handler MakeHandler(std::string_view kind, const Setup& setup) {
   const auto contender = [&](const AcquireOptions& options) {
     return ContenderHandler(std::make_shared<Contender>(setup, options));
@@ -255,7 +236,6 @@ Handler MakeHandler(std::string_view kind, const Setup& setup) {
   if (kind == "ring") return ContenderHandler(std::make_shared<Ring>(setup));
   if (kind == "holder") return HolderHandler(setup);
   if (kind == "cache") return CacheHandler(setup);
-  if (kind == "data") return DataHandler(setup);
   Die("unknown kind of worker '" + std::string(kind) + "'");
 }
 

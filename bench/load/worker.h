@@ -23,7 +23,6 @@ namespace holdfast::bench {
 //   holder                   hold LOCKS SECONDS: cpu_share, lost, bytes_per_lock
 //                            wait CALLS: bytes_per_waiter
 //                            hoard LOCKS, once LOCKS: {}
-//   data                     get|set|commands|pipelines IN_FLIGHT COUNT: seconds, cpu, kept_bytes
 int RunWorker(std::string_view kind, const Setup& setup);
 
 }  // namespace holdfast::bench

@@ -1,10 +1,13 @@
-"""What a pair costs, in counts. Unlike times, they allow tight bounds on a noisy host. The
-client has waited before, and takes new names."""
+"""What a pair, a call of the cache or the Redis client, and a short process cost, in counts. Unlike
+times, they allow tight bounds on a noisy host. The client of the pairs has waited before, and takes
+new names."""
 import functools
 import re
 import subprocess
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 
+from driver.data_loads import CLUSTER, DataLoad, servers_at, store_values
 from driver.figures import Figures, alternate, progress
 from driver.machine import Cores
 from driver.measures.callers import Load
@@ -38,6 +41,22 @@ MOST = {
     (1, Load("hot", 10)): (41_500, 15.5, 4.2, 2.05, 25.9, 760, 195),
 }
 
+DATA_METRICS = ("instructions", "system calls", "requests", "Redis commands", "connections")
+# The limits of DATA_METRICS for one call. A request is what a server receives with one read.
+MOST_FOR_DATA = {
+    DataLoad("Get"): (21_000, 7, 1.02, 1.02, 0.01),
+    DataLoad("Set"): (37_500, 7.5, 1.02, 2.02, 0.01),
+    DataLoad("Set", place=CLUSTER): (68_500, 11, 1.02, 4.02, 0.01),
+    DataLoad("GetOrCompute"): (34_000, 9.5, 1.02, 1.02, 0.01),
+    DataLoad("Pipeline"): (920_000, 9, 1.02, 100.1, 0.01),
+    DataLoad("SetMany"): (1_560_000, 10, 2.02, 101.1, 0.01),
+    DataLoad("Set", 64, is_async=True): (30_000, 0.2, 0.04, 2.02, 0.01),
+    DataLoad("WatchKeys"): (146_000, 60, 6.1, 9.1, 1.01),
+}
+# The limits of the instructions of a whole process, from its start to its exit.
+MOST_FOR_HOLDFAST_RUN = 23_000_000
+MOST_FOR_FIRST_WRITE = 18_200_000
+
 
 def field(file: Path, name: str) -> int:
     """Returns the number in the line `name: number`."""
@@ -52,34 +71,39 @@ def count_calls(names: list[bytes], callers: int) -> int:
     return sum(name not in ignored for name in names)
 
 
-def under_callgrind(workers: Workers, servers: Servers, load: Load) -> tuple[float, float]:
-    """Returns the instructions and the system calls per pair."""
+def under_callgrind(
+    servers: Servers,
+    start_under: Callable[[Sequence[str]], Worker],
+    order: Sequence[str | int],
+    function: str,
+    callers: int,
+    count: int = PAIRS,
+) -> tuple[float, float]:
+    """Returns the instructions and the system calls per pair or call. The worker makes `count` of
+    them for each `order`, in one call of the C++ `function`."""
     log, dump, slices = Path(servers.folder, "calls"), Path(servers.folder, "dump"), 4
-    worker = workers.start_ours(
-        load.kind,
-        servers.urls,
-        "sleeping+waited",
+    worker = start_under(
         [
             "valgrind",
             "--tool=callgrind",
-            "--dump-before=*::RunPairs(*)",
+            f"--dump-before=*::{function}(*)",
             "--trace-syscalls=yes",
             f"--callgrind-out-file={dump}",
             f"--log-file={log}",
-        ],
+        ]
     ).ready()
     calls = []
     with log.open("rb") as trace:
         for _ in range(slices):
-            worker.order("pairs", load.in_flight, PAIRS)
+            worker.order(*order, count)
             names = re.findall(rb"\) sys_(\w+)", trace.read())
-            calls.append(count_calls(names, load.in_flight))
+            calls.append(count_calls(names, callers))
     worker.close()
     # Each slice dumps the counts of the one before it, so the first dump has those of the start.
     dumps = [Path(f"{dump}.{number}") for number in range(2, slices + 1)]
     if not min(calls) or not dumps[-1].exists():
-        raise RuntimeError("Valgrind counted nothing; holdfast_bench must not be stripped")
-    return min(field(one, "totals") for one in dumps) / PAIRS, min(calls) / PAIRS
+        raise RuntimeError("Valgrind counted nothing; the workers must not be stripped")
+    return min(field(one, "totals") for one in dumps) / count, min(calls) / count
 
 
 def wake_ups(worker: Worker, in_flight: int) -> float:
@@ -107,21 +131,70 @@ def at_full_speed(worker: Worker, servers: Servers, in_flight: int) -> list[floa
     ]
 
 
-def pairs(bench: Bench, figures: Figures, cores: Cores, nodes: int, load: Load) -> None:
-    with Servers(cores, nodes) as servers, Workers(bench, cores) as workers:
-        worker = workers.ours(load.kind, servers.urls, "sleeping+waited")
-        slices = [at_full_speed(worker, servers, load.in_flight) for _ in range(7)]
-        counts = [*under_callgrind(workers, servers, load), *(min(one) for one in zip(*slices))]
-    for metric, count, most in zip(METRICS, counts, MOST[nodes, load], strict=True):
-        text = f"{on_nodes(nodes)}, {load}: {metric} per pair"
+def add_limits(
+    figures: Figures, title: str, unit: str, counts: Mapping[str, float], limits: Iterable[float]
+) -> None:
+    for (metric, count), most in zip(counts.items(), limits, strict=True):
+        text = f"{title}: {metric} per {unit}"
         if metric in GOALS:
             figures.goal(text, count, at_most=most)
         else:
             figures.bound(text, count, at_most=most)
 
 
+def pairs(bench: Bench, figures: Figures, cores: Cores, nodes: int, load: Load) -> None:
+    title = f"{on_nodes(nodes)}, {load}"
+    if not bench.selects(title):
+        return
+    with Servers(cores, nodes) as servers, Workers(bench, cores) as workers:
+        start_under = functools.partial(
+            workers.start_ours, load.kind, servers.urls, "sleeping+waited"
+        )
+        worker = start_under(()).ready()
+        slices = [at_full_speed(worker, servers, load.in_flight) for _ in range(7)]
+        order = ("pairs", load.in_flight)
+        counts = [
+            *under_callgrind(servers, start_under, order, "RunPairs", load.in_flight),
+            *(min(one) for one in zip(*slices)),
+        ]
+    add_limits(figures, title, "pair", dict(zip(METRICS, counts)), MOST[nodes, load])
+
+
+def data_at_full_speed(worker: Worker, servers: Servers) -> list[float]:
+    """Returns the DATA_METRICS from the requests on."""
+    first, before = Counters.of(servers), Counters.of(servers)
+    worker.order("count", PAIRS)
+    done = Counters.of(servers).since(before).since(before.since(first))  # Without INFO itself.
+    return [count / PAIRS for count in (done.reads, done.executed, done.connections)]
+
+
+def data_calls(bench: Bench, figures: Figures, cores: Cores, load: DataLoad) -> None:
+    if not bench.selects(str(load)):
+        return
+    with servers_at(load.place, cores) as servers, Workers(bench, cores) as workers:
+        store_values(servers, load.size)
+        command = [bench.data_worker, *load.arguments(servers.ports[0]), "sleeping"]
+
+        def start_under(under: Sequence[str]) -> Worker:
+            return workers.start(str(load), [*under, *command])
+
+        worker = start_under(()).ready()
+        worker.order("count", PAIRS)  # Connects.
+        slices = [data_at_full_speed(worker, servers) for _ in range(7)]
+        # Calls with 100 keys take long under Valgrind.
+        count = PAIRS // 10 if load.call in ("Pipeline", "SetMany") else PAIRS
+        counts = [
+            *under_callgrind(servers, start_under, ["count"], "MeasureTurn", load.callers, count),
+            *(min(one) for one in zip(*slices)),
+        ]
+    add_limits(figures, str(load), "call", dict(zip(DATA_METRICS, counts)), MOST_FOR_DATA[load])
+
+
 def polling(bench: Bench, figures: Figures, cores: Cores, kind: str) -> None:
     """Polling stops by itself while the host is busy."""
+    title = f"1 node, {kind} x1"
+    if not bench.selects(title):
+        return
     with Servers(cores, 1) as servers, Workers(bench, cores) as workers:
         woken = alternate(
             {
@@ -131,22 +204,53 @@ def polling(bench: Bench, figures: Figures, cores: Cores, kind: str) -> None:
             7,
         )
     ratio = min(woken["fenced"]) / max(min(woken["sleeping"]), 1 / PAIRS)
-    figures.goal(
-        f"1 node, {kind} x1: wake-ups, polling on / off (needs two idle CPUs)", ratio, at_most=0.5
-    )
+    figures.goal(f"{title}: wake-ups, polling on / off (needs two idle CPUs)", ratio, at_most=0.5)
 
 
-def start(bench: Bench, figures: Figures) -> None:
+def instructions_of_process(servers: Servers, command: Sequence[str], orders: str = "") -> int:
+    """Returns the lowest count of several runs. Child processes are not counted."""
+    log, dump = Path(servers.folder, "log"), Path(servers.folder, "dump")
+    callgrind = [
+        "valgrind",
+        "--tool=callgrind",
+        f"--callgrind-out-file={dump}",
+        f"--log-file={log}",
+    ]
+    counts = []
+    for _ in range(3):
+        subprocess.run(
+            [*callgrind, *command], input=orders, text=True, stdout=subprocess.DEVNULL, check=True
+        )
+        counts.append(field(dump, "totals"))
+    return min(counts)
+
+
+def first_write(bench: Bench, figures: Figures) -> None:
+    title = "a process that makes one cache write"
+    if not bench.selects(title):
+        return
+    with Servers(bench.cores, 1) as servers:
+        command = [bench.data_worker, *DataLoad("Set").arguments(servers.ports[0])]
+        instructions = instructions_of_process(servers, command, "count 1\n")
+    figures.bound(f"{title}: instructions", instructions, at_most=MOST_FOR_FIRST_WRITE)
+
+
+def holdfast_run(bench: Bench, figures: Figures) -> None:
+    title = "holdfast run"
+    if not bench.selects(title):
+        return
     with Servers(bench.cores, 1) as servers:
         command = [bench.holdfast, "run", "--nodes", servers.urls[0]]
         subprocess.run([*command, "--new-installation", "job", "--", "true"], check=True)
         before = Counters.of(servers)
         subprocess.run([*command, "job", "--", "true"], check=True)
         figures.bound(
-            "holdfast run: bytes sent to a server that has the scripts",
+            f"{title}: bytes sent to a server that has the scripts",
             Counters.of(servers).since(before).bytes_in,
             at_most=4_000,
         )
+        instructions = instructions_of_process(servers, [*command, "job", "--", "true"])
+    figures.bound(f"{title}: instructions", instructions, at_most=MOST_FOR_HOLDFAST_RUN)
 
 
 def run(bench: Bench, figures: Figures) -> None:
@@ -157,4 +261,7 @@ def run(bench: Bench, figures: Figures) -> None:
         pairs(bench, figures, cores, nodes, load)
     for kind in ("async", "blocking"):
         polling(bench, figures, cores, kind)
-    start(bench, figures)
+    for data_load in MOST_FOR_DATA:
+        data_calls(bench, figures, cores, data_load)
+    holdfast_run(bench, figures)
+    first_write(bench, figures)

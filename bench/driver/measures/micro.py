@@ -25,12 +25,7 @@ class Benchmark(TypedDict):
 
 
 def benchmarks(bench: Bench, seconds: float) -> list[Benchmark]:
-    command = [
-        bench.program,
-        "--benchmark_format=json",
-        f"--benchmark_min_time={seconds}",
-        "--benchmark_filter=-BM_Cache",
-    ]
+    command = [bench.program, "--benchmark_format=json", f"--benchmark_min_time={seconds}"]
     output = subprocess.run(
         pinned(bench.cores.load, command),
         stdout=subprocess.PIPE,

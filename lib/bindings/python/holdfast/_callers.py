@@ -1,13 +1,16 @@
 """Tells which task, greenlet or thread is calling."""
 from __future__ import annotations
 
-import asyncio
 import threading
 import weakref
 from contextvars import ContextVar
-from typing import cast
+from typing import TYPE_CHECKING, cast
 
 from . import _greenlets
+from ._loaded import current_task, running_loop
+
+if TYPE_CHECKING:
+    import asyncio
 
 
 class Caller:
@@ -59,8 +62,8 @@ _caller: ContextVar[Caller | None] = ContextVar("holdfast_caller", default=None)
 
 
 def current_caller() -> Caller:
-    loop = asyncio._get_running_loop()  # Unlike get_running_loop, this raises no costly exception.
-    task = asyncio.current_task(loop) if loop else None
+    loop = running_loop()
+    task = current_task(loop) if loop else None
     runner = task or threading.current_thread()
     caller = _caller.get()  # A new task or greenlet may have inherited the variable.
     if caller and caller.runner() is runner and (task or caller.greenlet is _greenlets.current()):

@@ -13,7 +13,6 @@ If a signal's exception keeps Python from calling __exit__, _interrupts.py ends 
 """
 from __future__ import annotations
 
-import asyncio
 import math
 import os
 from collections.abc import Callable, Mapping
@@ -37,7 +36,7 @@ from ._arguments import (
 )
 from ._atomize import Function, atomized
 from ._errors import Error, HeldError, LostError
-from ._fake.url import open_if_fake
+from ._loaded import sleep_async
 from ._lock import Lock
 from ._metrics import format_labels
 from ._native_session import Labeler, NativeSession
@@ -399,11 +398,13 @@ class Client:
         if getattr(self.close, "__func__", None) is Client.close:
             await self.close_async()
         else:
+            import asyncio
+
             await asyncio.to_thread(self.close)  # A subclass has its own way to close.
 
     def _open(self) -> Session:
         listener, metric_label = self._hooks
-        fake = None if self._path else open_if_fake(self._text, listener)
+        fake = None if self._path else _open_if_fake(self._text, listener)
         return fake or NativeSession(
             config=self._text,
             path=self._path,
@@ -434,6 +435,15 @@ class Client:
     def _sessions_to_close(self) -> list[Session]:
         """An unused client may have no session yet, but needs one to remember that it is closed."""
         return list(self._sessions.values()) or [self._session()]
+
+
+def _open_if_fake(config: bytes | None, listener: Listener | None) -> Session | None:
+    """Loads the fake servers only if the configuration or the environment may name them."""
+    if b"fake" not in (config or b"") and "fake" not in os.environ.get("HOLDFAST_NODES", ""):
+        return None
+    from ._fake.url import open_if_fake
+
+    return open_if_fake(config, listener)
 
 
 def _is_plain_function(value: object) -> bool:
@@ -472,7 +482,7 @@ async def _call_for_name_async(
         error = await call.wait_async()
         if not (error and session.should_retry(error)):
             return error
-        await asyncio.sleep(RETRY_SECONDS)
+        await sleep_async(RETRY_SECONDS)
 
 
 def _has_removed(error: Error | None) -> bool:

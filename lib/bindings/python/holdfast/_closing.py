@@ -6,19 +6,23 @@ block has ended.
 """
 from __future__ import annotations
 
-import asyncio
 import math
 import threading
 import time
 from functools import partial
+from typing import TYPE_CHECKING
 
 from . import _greenlets
 from ._blocks import Block, surrounding_blocks
 from ._claim import Claim, active_claims
+from ._loaded import running_loop
 from ._log import await_log_for_close, warn
 from ._notification import Notification
 from ._session import RelayedCall, Session
 from ._threads import hidden_threads_must_end, others_need_this_thread, start_hidden_thread
+
+if TYPE_CHECKING:
+    import asyncio
 
 _POLL_SECONDS = 0.005
 _SECONDS_BEFORE_WARNING = 2
@@ -38,7 +42,7 @@ async def close_async(session: Session, timeout: float) -> None:
     session.closed = True
     if session.is_inherited:
         return
-    own_blocks = _blocks_around_caller(awaiting_loop=asyncio.get_running_loop())
+    own_blocks = _blocks_around_caller(awaiting_loop=running_loop())
     done = Notification()
 
     def close_and_notify() -> None:

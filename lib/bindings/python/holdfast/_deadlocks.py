@@ -6,7 +6,6 @@ Otherwise it gets a warning, and waits.
 """
 from __future__ import annotations
 
-import asyncio
 import math
 import signal
 import time
@@ -15,6 +14,7 @@ from typing import Any
 from . import _greenlets
 from ._claim import Claim, held_claims
 from ._errors import DeadlockError, Error, HeldError
+from ._loaded import running_loop
 from ._loop_calls import is_loop_queue_callback
 from ._native import DEFAULT, OVERLAP, WAIT_OF_ATOMIZE, Options
 from ._threads import program_has_other_threads
@@ -119,7 +119,7 @@ def _other_code_may_run(is_async: bool) -> bool:
     ):
         return True
     # A blocking wait also blocks the event loop of its thread.
-    return is_async and _loop_has_other_work(asyncio.get_running_loop())
+    return is_async and _loop_has_other_work(running_loop())
 
 
 def _a_signal_handler_releases() -> bool:
@@ -136,6 +136,8 @@ def _loop_has_other_work(loop: Any) -> bool:
 
     Only private attributes tell that. A loop that lacks them, such as uvloop, may have any work.
     """
+    import asyncio
+
     if len(asyncio.all_tasks(loop)) > 1:
         return True
     try:

@@ -7,7 +7,6 @@ The limits are those of lib/net/stderr_log.cc, which fake servers cannot use.
 from __future__ import annotations
 
 import _thread
-import asyncio
 import contextvars
 import enum
 import logging
@@ -21,6 +20,7 @@ from contextlib import ExitStack, contextmanager, suppress
 
 from . import _greenlets
 from ._errors import Error, LostError
+from ._loaded import running_loop
 from ._threads import (
     hidden_threads_must_end,
     others_need_this_thread,
@@ -252,7 +252,7 @@ def warn(message: str, topic: Topic = Topic.OTHER) -> None:
 
 def await_log() -> None:
     """Gives the handlers a moment, unless this thread reports losses or runs an event loop."""
-    if not others_need_this_thread() and asyncio._get_running_loop() is None:
+    if not others_need_this_thread() and running_loop() is None:
         _queue().await_handlers(_PATIENCE_OF_CALLS_SECONDS)
 
 

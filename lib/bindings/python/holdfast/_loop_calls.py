@@ -1,18 +1,21 @@
 """Calls of asyncio tasks. The event loop does the client's I/O, which saves thread switches."""
 from __future__ import annotations
 
-import asyncio
 import contextvars
 import os
 import weakref
 from contextlib import suppress
 from ctypes import c_void_p
+from typing import TYPE_CHECKING
 
 from ._errors import Error, OtherError
 from ._finalizers import free_queue_when_dropped
 from ._log import warn
 from ._native import EVENT_DONE, EVENT_NONE, EVENT_NOTICE, Event, check, library, read_error
 from ._session import tags
+
+if TYPE_CHECKING:
+    import asyncio
 
 
 class LoopCall:

@@ -1,7 +1,6 @@
 """A session with real servers: a client of the C interface."""
 from __future__ import annotations
 
-import asyncio
 import ctypes
 import weakref
 from collections.abc import Callable
@@ -14,6 +13,7 @@ from ._blocking_calls import DrivingCall
 from ._claim import report_loss, report_loss_of_all
 from ._errors import Error, NoQuorumError
 from ._finalizers import free_client_when_dropped, free_queue_when_dropped, when_dropped
+from ._loaded import running_loop
 from ._loop_calls import LoopCall, LoopQueues
 from ._native import (
     TOKEN_SIZE,
@@ -102,7 +102,7 @@ class NativeSession(Session):
     def async_call(self) -> AsyncCall:
         self._reader.ensure_started()
         # No loop runs if the garbage collector ends the block of an abandoned task.
-        loop = asyncio._get_running_loop()
+        loop = running_loop()
         if self._has_listener or self.closed or loop is None:
             return self.relayed_call()
         try:

@@ -1,7 +1,6 @@
 """One thread tells others that something has happened."""
 from __future__ import annotations
 
-import asyncio
 import math
 import threading
 from collections.abc import Callable
@@ -57,6 +56,8 @@ class Notification:
         return self.is_set
 
     async def wait_async(self, timeout: float = math.inf) -> None:
+        import asyncio
+
         loop = asyncio.get_running_loop()
         woken = asyncio.Event()
 

@@ -4,19 +4,16 @@ The checks use `type`, because `isinstance` would evaluate a lazy proxy, and bel
 """
 from __future__ import annotations
 
-import asyncio
-import concurrent.futures
 import inspect
 import itertools
 from collections.abc import AsyncGenerator, Awaitable, Generator
 from types import CoroutineType
 from typing import Any
 
-_FUTURES = (asyncio.Future, concurrent.futures.Future)
-_AWAITED = (Awaitable, *_FUTURES)
+from ._loaded import loaded_class
+
 # Other iterators, such as files and cursors, are ordinary results.
 _LAZY = (Generator, map, filter, itertools.starmap, itertools.filterfalse)
-_LAZY_ASYNC = (AsyncGenerator, asyncio.StreamReader)
 # Their subclasses, such as named tuples, count as objects.
 _COLLECTIONS = (list, tuple, set, frozenset)
 
@@ -25,7 +22,7 @@ def refuse_pending_work(result: object) -> None:
     kind = type(result)
     if issubclass(kind, _LAZY):
         raise _refusal(kind.__name__, "pass it to list() inside the function")
-    if issubclass(kind, _LAZY_ASYNC):
+    if issubclass(kind, (AsyncGenerator, loaded_class("asyncio", "StreamReader"))):
         raise _refusal(kind.__name__, "read it inside an `async def` function")
     unfinished = _unfinished_among(result if kind in _COLLECTIONS else [result])
     if not unfinished:
@@ -40,15 +37,17 @@ def refuse_pending_work(result: object) -> None:
 
 
 def _unfinished_among(values: Any) -> list[object]:
+    awaited = (Awaitable, loaded_class("concurrent.futures", "Future"))
     # A long list has few types, so this is much faster than a test of each value.
-    kinds = {kind for kind in set(map(type, values)) if issubclass(kind, _AWAITED)}
+    kinds = {kind for kind in set(map(type, values)) if issubclass(kind, awaited)}
     if not kinds:
         return []
     return [value for value in values if type(value) in kinds and not _is_finished(value)]
 
 
 def _is_finished(work: Any) -> bool:
-    return issubclass(type(work), _FUTURES) and bool(work.done())
+    futures = loaded_class("asyncio", "Future") + loaded_class("concurrent.futures", "Future")
+    return issubclass(type(work), futures) and bool(work.done())
 
 
 def _close_if_never_started(work: object) -> None:

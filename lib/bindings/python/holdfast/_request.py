@@ -1,7 +1,6 @@
 """The result of Client.lock(), which acquires the lock."""
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any, NamedTuple
 
@@ -11,6 +10,7 @@ from ._callers import Caller, current_caller
 from ._claim import Claim
 from ._errors import AlreadyRunError, DeadlockError, Error, HeldError, LostError, OtherError
 from ._interrupts import watchable_exit
+from ._loaded import sleep_async
 from ._lock import Lock
 from ._native import UNFINISHED, Options
 from ._session import RETRY_SECONDS, Session
@@ -155,7 +155,7 @@ class LockRequest:
                 if not (error and claim.session.should_retry(error)):
                     return self._finish_acquire(claim, error)
                 claim.prepare_retry()
-                await asyncio.sleep(RETRY_SECONDS)
+                await sleep_async(RETRY_SECONDS)
         except BaseException:
             claim.give_up()
             raise

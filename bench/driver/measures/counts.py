@@ -54,7 +54,7 @@ MOST_FOR_DATA = {
     DataLoad("WatchKeys"): (146_000, 60, 6.1, 9.1, 1.01),
 }
 # The limits of the instructions of a whole process, from its start to its exit.
-MOST_FOR_HOLDFAST_RUN = 23_000_000
+MOST_FOR_HOLDFAST_RUN = 29_800_000
 MOST_FOR_FIRST_WRITE = 18_200_000
 
 

@@ -185,8 +185,8 @@ core::AdmissionOptions AdmissionOfWholeVoters(const ClientOptions& options, cons
   // A cluster votes through one seat. If there is any cluster, `tags` needs an element for every
   // voter, which is empty for the other kinds.
   if (!voters.clusters.empty()) admission.tags.resize(voters.nodes.size());
-  const std::string tag = core::SeatTags(/*seats=*/1, /*groups=*/1).front().front();
   for (const auto& roots : voters.clusters) {
+    const std::string tag = core::SeatTags(/*seats=*/1, /*groups=*/1).front().front();
     admission.nodes.push_back(tag + "@" + roots.front().name());
     admission.tags.push_back(tag);
   }

@@ -1,7 +1,9 @@
 #include "lock/core/connections/seats.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
+#include <cstdint>
 
 #include "redis/core/slots.h"
 
@@ -12,8 +14,8 @@ namespace {
 // numbered by reading it as a number in base 36.
 constexpr std::string_view kTagDigits = "0123456789abcdefghijklmnopqrstuvwxyz";
 constexpr int kTagBase = 36;
-constexpr int kTagCount = kTagBase * kTagBase * kTagBase;
-constexpr int kNoTag = kTagCount;  // Stands for a hash slot without an available tag.
+constexpr int kStemCount = kTagBase * kTagBase;  // A stem is the first two characters of a tag.
+constexpr int kNoTag = kStemCount * kTagBase;    // Is above the number of any tag.
 
 // Returns the hash tag with this number, without its braces.
 std::string TagWithNumber(int number) {
@@ -21,17 +23,41 @@ std::string TagWithNumber(int number) {
           kTagDigits[number % kTagBase]};
 }
 
-// For each hash slot, the smallest number of a tag that hashes to it, or kNoTag.
-using TagsBySlot = std::array<int, kSlots>;
-
-TagsBySlot FindTagOfEachSlot() {
-  TagsBySlot tags;
-  tags.fill(kNoTag);
-  for (int number = kTagCount - 1; number >= 0; --number) {
-    tags[SlotOf(TagWithNumber(number))] = number;
+// Finds the tags of hash slots without hashing all candidates. Slots come from a CRC, which is
+// linear: the slot of "abc" is that of "ab\0" XOR that of "c".
+class FreeTags {
+ public:
+  FreeTags() {
+    first_stem_by_slot_.fill(kStemCount);
+    for (int stem = kStemCount - 1; stem >= 0; --stem) {
+      const std::array text = {kTagDigits[stem / kTagBase], kTagDigits[stem % kTagBase], '\0'};
+      first_stem_by_slot_[SlotOf(std::string_view(text))] = static_cast<std::uint16_t>(stem);
+    }
   }
-  return tags;
-}
+
+  // Returns a hash tag for `slot`, or if that is taken or has no tag, for the next slot that has.
+  std::string Take(int slot) {
+    while (std::ranges::contains(taken_slots_, slot) || FirstTagOf(slot) == kNoTag) {
+      slot = (slot + 1) % kSlots;
+    }
+    taken_slots_.push_back(slot);
+    return "{" + TagWithNumber(FirstTagOf(slot)) + "}";
+  }
+
+ private:
+  // Returns the smallest number of a tag that hashes to `slot`, or kNoTag.
+  int FirstTagOf(int slot) const {
+    int first = kNoTag;
+    for (int digit = 0; digit < kTagBase; ++digit) {
+      const int stem = first_stem_by_slot_[slot ^ SlotOf(kTagDigits.substr(digit, 1))];
+      first = std::min(first, stem * kTagBase + digit);
+    }
+    return first;
+  }
+
+  std::array<std::uint16_t, kSlots> first_stem_by_slot_;  // kStemCount for a slot without a stem.
+  std::vector<int> taken_slots_;
+};
 
 // Returns the hash slot that would space all seats evenly. A seat is a slot that votes like a
 // server, and a group is the seats that vote on the same locks. Each seat of group 0 is in the
@@ -42,24 +68,15 @@ int IdealSlot(int seat, int group, int seats, int groups) {
   return step * kSlots / steps;
 }
 
-// Returns a hash tag for `slot`, or if that has none, for the next slot that does. Removes the tag
-// from `tags`, so that no slot is used twice.
-std::string TakeFreeHashTag(TagsBySlot& tags, int slot) {
-  while (tags[slot] == kNoTag) slot = (slot + 1) % kSlots;
-  const int number = tags[slot];
-  tags[slot] = kNoTag;
-  return "{" + TagWithNumber(number) + "}";
-}
-
 }  // namespace
 
 std::vector<std::vector<std::string>> SeatTags(int seats, int groups) {
   // The table is not static, because a fork during its initialization would block the child.
-  TagsBySlot free_tags = FindTagOfEachSlot();
+  FreeTags free_tags;
   std::vector<std::vector<std::string>> tags(static_cast<std::size_t>(groups));
   for (int group = 0; group < groups; ++group) {
     for (int seat = 0; seat < seats; ++seat) {
-      tags[group].push_back(TakeFreeHashTag(free_tags, IdealSlot(seat, group, seats, groups)));
+      tags[group].push_back(free_tags.Take(IdealSlot(seat, group, seats, groups)));
     }
   }
   return tags;

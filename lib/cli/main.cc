@@ -6,11 +6,13 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <functional>
 #include <memory>
 #include <new>
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "CLI/App.hpp"
@@ -31,26 +33,42 @@
 namespace holdfast::cli {
 namespace {
 
-std::vector<Command> AddCommands(CLI::App& app, const Arguments& behind_mark) {
-  std::vector<Command> commands = {AddRun(app, behind_mark),
-                                   AddAcquire(app, behind_mark),
-                                   AddExtend(app),
-                                   AddRelease(app),
-                                   AddInspect(app),
-                                   AddList(app),
-                                   AddTop(app),
-                                   AddWatch(app),
-                                   AddWait(app),
-                                   AddBreak(app),
-                                   AddResize(app),
-                                   AddInit(app),
-                                   AddDoctor(app),
-                                   AddReconfigure(app),
-                                   AddBench(app),
-                                   AddSchedule(app),
-                                   AddElect(app, behind_mark)};
-  for (Command& job_command : AddJobs(app)) commands.push_back(std::move(job_command));
-  for (Command& node_command : AddNodes(app)) commands.push_back(std::move(node_command));
+struct CommandAdder {
+  std::string_view name;
+  std::function<void()> add;
+};
+
+// Building the options of all commands takes longer than taking a lock. So if `arguments` begin
+// with a command, only that one is added. The general help and errors need all of them.
+std::vector<Command> AddCommands(CLI::App& app, const Arguments& arguments,
+                                 const Arguments& behind_mark) {
+  std::vector<Command> commands;
+  const CommandAdder adders[] = {
+      {"run", [&] { commands.push_back(AddRun(app, behind_mark)); }},
+      {"acquire", [&] { commands.push_back(AddAcquire(app, behind_mark)); }},
+      {"extend", [&] { commands.push_back(AddExtend(app)); }},
+      {"release", [&] { commands.push_back(AddRelease(app)); }},
+      {"inspect", [&] { commands.push_back(AddInspect(app)); }},
+      {"list", [&] { commands.push_back(AddList(app)); }},
+      {"top", [&] { commands.push_back(AddTop(app)); }},
+      {"watch", [&] { commands.push_back(AddWatch(app)); }},
+      {"wait", [&] { commands.push_back(AddWait(app)); }},
+      {"break", [&] { commands.push_back(AddBreak(app)); }},
+      {"resize", [&] { commands.push_back(AddResize(app)); }},
+      {"init", [&] { commands.push_back(AddInit(app)); }},
+      {"doctor", [&] { commands.push_back(AddDoctor(app)); }},
+      {"reconfigure", [&] { commands.push_back(AddReconfigure(app)); }},
+      {"bench", [&] { commands.push_back(AddBench(app)); }},
+      {"schedule", [&] { commands.push_back(AddSchedule(app)); }},
+      {"elect", [&] { commands.push_back(AddElect(app, behind_mark)); }},
+      {"jobs", [&] { commands.append_range(AddJobs(app, arguments)); }},
+      {"nodes", [&] { commands.append_range(AddNodes(app)); }},
+  };
+  const std::string first_word = arguments.empty() ? "" : arguments.front();
+  const bool has_command = std::ranges::contains(adders, first_word, &CommandAdder::name);
+  for (const CommandAdder& adder : adders) {
+    if (!has_command || adder.name == first_word) adder.add();
+  }
   for (const Command& each : commands) ReadNames(*each.app);
   return commands;
 }
@@ -79,7 +97,7 @@ ExitStatus Main(Arguments arguments) {
   app.require_subcommand(1);
   arguments = CommandFirst(std::move(arguments));
   const Arguments behind_mark = TakeBehindMark(arguments);
-  const std::vector<Command> commands = AddCommands(app, behind_mark);
+  const std::vector<Command> commands = AddCommands(app, arguments, behind_mark);
   // The parser would show the general help, as if there were such a command.
   const bool asks_help = arguments.size() == 2 && arguments[1] == "--help";
   const auto is_meant = [&](const CLI::App* sub) { return sub->get_name() == arguments[0]; };

@@ -48,8 +48,9 @@ Command AddDoctor(CLI::App& app);
 Command AddReconfigure(CLI::App& app);
 Command AddBench(CLI::App& app);
 Command AddSchedule(CLI::App& app);
-std::vector<Command> AddJobs(CLI::App& app);
 std::vector<Command> AddNodes(CLI::App& app);
+// Omits the server options of the subcommands that `arguments` cannot select.
+std::vector<Command> AddJobs(CLI::App& app, const std::vector<std::string>& arguments);
 
 namespace setting = config::setting;
 

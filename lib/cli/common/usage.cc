@@ -64,6 +64,8 @@ std::string Bare(const std::string& word) {
 // Returns how many words the options take with which the arguments begin, if all commands have
 // them.
 std::size_t LeadingOptions(const Arguments& arguments) {
+  // Usually the command comes first, which saves building the options.
+  if (arguments.empty() || !arguments[0].starts_with("--")) return 0;
   CLI::App common;
   CommonOptions ignored;
   AddCommonOptions(common, ignored);

@@ -486,7 +486,7 @@ CommandResult ShowJobMetrics(const JobsCommand& command) {
   return WithJobs(command, command.names, PrintJobMetrics);
 }
 
-std::vector<Command> AddJobs(CLI::App& app) {
+std::vector<Command> AddJobs(CLI::App& app, const std::vector<std::string>& arguments) {
   CLI::App* const jobs = app.add_subcommand("jobs", "Show, check and control scheduled jobs");
   jobs->require_subcommand(0, 1);
   // Shared, so that options before a subcommand apply to it.
@@ -498,6 +498,8 @@ std::vector<Command> AddJobs(CLI::App& app) {
       "Shows all jobs, those with problems first. --json prints one line per job.\n"
       "Example:\n"
       "  holdfast jobs --check --max-age 26h nightly-report");
+  // Without this command, the arguments may ask for the index of all options.
+  const bool is_selected = !arguments.empty() && arguments.front() == jobs->get_name();
   std::vector<Command> commands;
   for (const JobsSubcommand& each : kJobsSubcommands) {
     CLI::App* const sub = jobs->add_subcommand(each.name, each.text);
@@ -510,7 +512,9 @@ std::vector<Command> AddJobs(CLI::App& app) {
                     "Pause the job even if its name is unknown, as before its first deploy");
     }
     if (each.reads_file) AddJobsFile(*sub, *command);
-    AddCommonOptions(*sub, command->common);
+    if (!is_selected || std::ranges::contains(arguments, each.name)) {
+      AddCommonOptions(*sub, command->common);
+    }
     const char* const note = each.run != RunNow
                                  ? ""
                                  : "Exits with the command's status, with 124 if the job times "

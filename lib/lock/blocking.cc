@@ -45,10 +45,24 @@ void AwaitPendingReleases() {
 
 }  // namespace
 
-absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept try {
+absl::Status detail::CheckMayBlock(const BlockingClient& client) {
+  return client.thread_->CheckCaller();
+}
+
+absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept {
+  return Finish(lock, in_background, [] {});
+}
+
+absl::Status detail::Finish(BlockingLock& lock, bool in_background,
+                            absl::FunctionRef<void()> on_start) noexcept try {
   // A lost lock needs no background release, because its Finish() returns at once (rule 7).
-  if (!in_background || is_process_exiting || lock.valid_for().count() == 0) return lock.Finish();
-  return absl::OkStatus();
+  if (in_background && !is_process_exiting && lock.valid_for().count() > 0) return absl::OkStatus();
+  const auto start = [&](auto handler) {
+    // This comes first, because the caller may return as soon as `handler` is called.
+    on_start();
+    lock.lock_->Finish(std::move(handler));
+  };
+  return lock.thread_->Await<absl::Status>(start, IoLoop::Kind::kRelease);
 } catch (const std::exception&) {
   return absl::ResourceExhaustedError("no memory to wait for the release");
 }

@@ -1,13 +1,17 @@
 // Mutex and SharedMutex: distributed locks with the interfaces of the standard library's mutexes.
 //
 // The threads that share a Mutex first take its local mutex, so that only one of them at a time
-// asks the servers for the lock. A SharedMutex uses a Mutex for writing, and a separate read lock
+// asks the servers for the lock. The next thread asks as soon as the release has started, so both
+// requests share one round trip. A SharedMutex uses a Mutex for writing, and a separate read lock
 // for each reading thread.
 #include "holdfast/sync/mutex.h"
 
 #include <algorithm>
+#include <atomic>
+#include <memory>
 #include <new>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -63,6 +67,40 @@ void LocalMutex::unlock() {
   freed_.NotifyOne();
 }
 
+// The results of the calls of one Mutex.
+class MutexResults {
+ public:
+  // Stores the result of the calling thread's call, and returns it.
+  absl::Status Note(absl::Status status) {
+    const MutexLock guard(mutex_);
+    latest_ = status;
+    if (!status.ok()) {
+      failure_ = status;
+      failed_thread_ = std::this_thread::get_id();
+    } else if (failed_thread_ == std::this_thread::get_id()) {
+      failed_thread_ = std::thread::id();
+    }
+    return status;
+  }
+
+  // An unlock and the next thread's lock end at the same moment. That success must not hide a loss
+  // from the thread that has unlocked.
+  absl::Status status() const {
+    const MutexLock guard(mutex_);
+    return failed_thread_ == std::this_thread::get_id() ? failure_ : latest_;
+  }
+
+  nanoseconds release_took() const { return release_took_; }
+  void set_release_took(nanoseconds time) { release_took_ = time; }
+
+ private:
+  mutable CheckedMutex mutex_;
+  absl::Status latest_ ABSL_GUARDED_BY(mutex_);
+  absl::Status failure_ ABSL_GUARDED_BY(mutex_);
+  std::thread::id failed_thread_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<nanoseconds> release_took_{milliseconds(1)};
+};
+
 milliseconds ToWait(std::chrono::duration<double, std::milli> wait) {
   if (wait >= kWaitForever) return kWaitForever;
   return wait.count() > 0 ? std::chrono::ceil<milliseconds>(wait) : milliseconds(0);
@@ -89,7 +127,10 @@ LockError::LockError(absl::Status status)
     : std::runtime_error(std::string(status.message())), status_(std::move(status)) {}
 
 Mutex::Mutex(BlockingClient client, Names names, MutexOptions options)
-    : client_(std::move(client)), names_(std::move(names)), options_(options) {}
+    : client_(std::move(client)),
+      names_(std::move(names)),
+      options_(options),
+      results_(std::make_shared<detail::MutexResults>()) {}
 
 void Mutex::lock() {
   absl::Status status = CheckNotHeld();
@@ -103,8 +144,7 @@ absl::Status Mutex::CheckNotHeld() {
   // Even if its lock was lost, this object stays locked until unlock().
   const bool has_locked_this = hold_ && hold_->is_of_this_thread();
   if (!has_locked_this && !detail::ThreadHold::Exists(client_, names_)) return absl::OkStatus();
-  status_ = AlreadyLockedError(names_);
-  return status_;
+  return results_->Note(AlreadyLockedError(names_));
 }
 
 bool Mutex::try_lock() { return TryLock(milliseconds(0)); }
@@ -123,17 +163,13 @@ absl::Status Mutex::LockWithin(milliseconds wait) {
     status = Acquire(is_try_lock ? wait : std::max(wait - waited, milliseconds(1)));
   }
   if (status.ok()) local_lock.release();  // Leaves `local_` locked until unlock().
-  const detail::MutexLock guard(guard_);
-  status_ = status;
-  return status;
+  return results_->Note(std::move(status));
 }
 
 // Waits up to `wait` for the local mutex, unless `turn` owns it already.
 absl::Status Mutex::Queue(std::unique_lock<detail::LocalMutex>& turn, nanoseconds wait) {
   if (turn.owns_lock()) return absl::OkStatus();
-  // GetStats() is called only because it fails inside a callback of the client, and in a forked
-  // child. Waiting there could last forever, since the Mutex might never be unlocked.
-  RETURN_IF_ERROR(client_.GetStats().status());
+  RETURN_IF_ERROR(detail::CheckMayBlock(client_));
   if (!turn.try_lock_for(wait)) return HeldByOtherThreadError(names_);
   return absl::OkStatus();
 }
@@ -144,9 +180,8 @@ absl::Status Mutex::Queue(std::unique_lock<detail::LocalMutex>& turn, nanosecond
 // source of randomness, and up to a few times as long as the last release took.
 nanoseconds Mutex::Moment() const {
   constexpr int kReleasesToWaitFor = 4;
-  const detail::MutexLock guard(guard_);
-  const nanoseconds max_wait =
-      std::clamp<nanoseconds>(kReleasesToWaitFor * release_took_, kMinTryLockWait, kMaxTryLockWait);
+  const nanoseconds max_wait = std::clamp<nanoseconds>(
+      kReleasesToWaitFor * results_->release_took(), kMinTryLockWait, kMaxTryLockWait);
   return steady_clock::now().time_since_epoch() % max_wait;
 }
 
@@ -172,22 +207,20 @@ void Mutex::unlock() noexcept {
   std::optional<BlockingLock> lock = std::move(lock_);
   lock_.reset();
   guard.unlock();
+  // Once `turn` is unlocked, another thread may own this object, and destroy it.
+  std::unique_lock turn(local_, std::adopt_lock);
+  const std::shared_ptr<detail::MutexResults> results = results_;
   const steady_clock::time_point start = steady_clock::now();
-  absl::Status status = detail::Finish(*lock, options_.release_in_background);
-  // Destroying the lock starts a background release, which must come before the next thread's
-  // request for the lock.
+  absl::Status status =
+      detail::Finish(*lock, options_.release_in_background, [&turn] { turn.unlock(); });
+  // If the release has not started, destroying the lock starts it in the background. That must come
+  // before the next thread's request for the lock.
   lock.reset();
-  guard.lock();
-  release_took_ = steady_clock::now() - start;
-  status_ = std::move(status);
-  guard.unlock();
-  local_.unlock();
+  results->set_release_took(steady_clock::now() - start);
+  results->Note(std::move(status)).IgnoreError();
 }
 
-absl::Status Mutex::status() const {
-  const detail::MutexLock guard(guard_);
-  return status_;
-}
+absl::Status Mutex::status() const { return results_->status(); }
 
 std::stop_token Mutex::lost() const {
   const detail::MutexLock guard(guard_);
@@ -309,9 +342,7 @@ void SharedMutex::AddReader(BlockingLock lock) {
 
 // Stores `status` as the result that status() reports, and returns it.
 absl::Status SharedMutex::Note(absl::Status status) {
-  const detail::MutexLock guard(writer_.guard_);
-  writer_.status_ = std::move(status);
-  return writer_.status_;
+  return writer_.results_->Note(std::move(status));
 }
 
 }  // namespace holdfast

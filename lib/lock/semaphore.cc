@@ -43,9 +43,8 @@ absl::StatusOr<BlockingLock> Semaphore::Acquire(std::chrono::milliseconds wait,
 }
 
 absl::Status Semaphore::Resize(int max_holders) {
-  // GetStats() is called only because it fails inside a callback of the client. A callback must not
-  // block on the mutex below, which another thread's Resize() may hold.
-  RETURN_IF_ERROR(client_.GetStats().status());
+  // A callback must not block on the mutex below, which another thread's Resize() may hold.
+  RETURN_IF_ERROR(detail::CheckMayBlock(client_));
   const detail::MutexLock guard(resizing_);
   resizing_to_ = max_holders;
   absl::Status status = client_.Resize(name_, max_holders);

@@ -8,6 +8,7 @@
 #include "absl/base/thread_annotations.h"   // IWYU pragma: export
 #include "absl/container/inlined_vector.h"  // IWYU pragma: export
 #include "absl/functional/any_invocable.h"  // IWYU pragma: export
+#include "absl/functional/function_ref.h"   // IWYU pragma: export
 #include "absl/status/status.h"             // IWYU pragma: export
 #include "absl/status/statusor.h"           // IWYU pragma: export
 #pragma GCC diagnostic pop

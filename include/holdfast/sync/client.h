@@ -31,6 +31,7 @@
 
 namespace holdfast {
 
+class BlockingClient;
 class BlockingLock;
 class BlockingRedis;
 class Client;
@@ -41,6 +42,12 @@ class IoThread;
 // Returns the result of Finish. With `in_background`, a lock that is still valid is left to its
 // destructor instead, which must follow. So is any lock if there is no memory to wait.
 absl::Status Finish(BlockingLock& lock, bool in_background) noexcept;
+// As above. If it waits for the release, it first calls `on_start` on the thread that runs the
+// client's event loop. The client's calls that begin after that follow the release.
+absl::Status Finish(BlockingLock& lock, bool in_background,
+                    absl::FunctionRef<void()> on_start) noexcept;
+// Fails in a callback of the client, and in a forked child, where a wait might never end.
+absl::Status CheckMayBlock(const BlockingClient& client);
 // An adapter to an event loop calls this just before it passes a lock to the user's handler. If the
 // call was cancelled or the lock has expired, the lock is given back unused and becomes an error.
 void CheckHandOver(absl::StatusOr<BlockingLock>& lock, bool is_cancelled);
@@ -183,6 +190,8 @@ class BlockingLock {
  private:
   friend class BlockingClient;
   friend void detail::CheckHandOver(absl::StatusOr<BlockingLock>& lock, bool is_cancelled);
+  friend absl::Status detail::Finish(BlockingLock& lock, bool in_background,
+                                     absl::FunctionRef<void()> on_start) noexcept;
   BlockingLock(std::shared_ptr<detail::IoThread> thread, Lock&& lock);
 
   // Calls `start(handler)`, and passes the result that the handler gets to `done`.
@@ -405,6 +414,7 @@ class BlockingClient {
   friend struct detail::AdminCalls;
   friend struct detail::ClientAccess;
   friend struct detail::JobCalls;
+  friend absl::Status detail::CheckMayBlock(const BlockingClient& client);
 
   BlockingClient(std::shared_ptr<detail::IoThread> thread, std::shared_ptr<const Client> client)
       : thread_(std::move(thread)), client_(std::move(client)) {}

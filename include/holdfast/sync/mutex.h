@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <stdexcept>
@@ -39,6 +40,8 @@ class LocalMutex {
   detail::Condition freed_;
   bool locked_ ABSL_GUARDED_BY(mutex_) = false;
 };
+
+class MutexResults;
 
 // Rounds up to a valid `AcquireOptions::wait`. Floating-point durations cannot overflow.
 std::chrono::milliseconds ToWait(std::chrono::duration<double, std::milli> wait);
@@ -152,8 +155,9 @@ class Mutex {
   void unlock() noexcept;
 
   // Returns the result of the most recent call that locked or unlocked this Mutex, or tried to, on
-  // any thread. The errors are those of `Client::Acquire` and `Lock::Release`. If IsLost(status) is
-  // true after unlock(), the lock was lost while the Mutex was locked.
+  // any thread. However, the thread whose call was the last to fail gets that error until its next
+  // call. The errors are those of `Client::Acquire` and `Lock::Release`. If IsLost(status) is true
+  // after unlock(), the lock was lost while the Mutex was locked.
   absl::Status status() const;
 
   // Returns a stop token that fires when the held lock is lost or about to expire. If the Mutex is
@@ -184,8 +188,8 @@ class Mutex {
   mutable detail::CheckedMutex guard_;  // Not held during calls of the client.
   std::optional<BlockingLock> lock_ ABSL_GUARDED_BY(guard_);
   std::optional<detail::ThreadHold> hold_ ABSL_GUARDED_BY(guard_);  // Refers to `lock_`.
-  absl::Status status_ ABSL_GUARDED_BY(guard_);
-  std::chrono::nanoseconds release_took_ ABSL_GUARDED_BY(guard_) = std::chrono::milliseconds(1);
+  // Shared with a call of unlock(), because the next owner may destroy the Mutex before it returns.
+  const std::shared_ptr<detail::MutexResults> results_;
 };
 
 }  // namespace holdfast

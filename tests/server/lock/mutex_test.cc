@@ -118,6 +118,44 @@ TEST_F(MutexTest, WaiterOfTheSameProcessGetsItNext) {
   EXPECT_TRUE(got);
 }
 
+// The servers are suspended, so the next thread's attempt cannot have waited for their replies.
+TEST_F(MutexTest, NextThreadAsksWithoutAwaitingTheReleaseAndMayDestroyTheMutex) {
+  const BlockingClient patient =
+      NewClient({.nodes = nodes_.urls(), .command_timeout = kPatience, .trust_persistence = true});
+  auto mutex = std::make_unique<Mutex>(patient, "a", kLong);
+  Mutex& shared = *mutex;
+  shared.lock();
+  const std::uint64_t attempts = patient.GetStats()->attempts;
+  for (const auto& node : nodes_) node->Stop();
+  std::atomic<bool> has_unlocked = false;
+  const std::jthread holder([&] {
+    shared.unlock();
+    has_unlocked = true;
+  });
+  const std::jthread next([&] {
+    shared.lock();
+    shared.unlock();
+    mutex.reset();
+  });
+  EXPECT_TRUE(Eventually([&] { return patient.GetStats()->attempts > attempts; }));
+  EXPECT_FALSE(has_unlocked);
+  for (const auto& node : nodes_) node->Continue();
+}
+
+TEST_F(MutexTest, NextThreadsSuccessDoesNotHideALoss) {
+  Mutex mutex(client_, "a");
+  mutex.lock();
+  Delete("lock:a");
+  mutex.unlock();
+  std::thread([&] {
+    const std::lock_guard guard(mutex);
+    EXPECT_THAT(mutex.status(), IsOk());
+  }).join();
+  EXPECT_THAT(mutex.status(), FailsAs(IsLost));
+  mutex.lock();
+  EXPECT_THAT(mutex.status(), IsOk());
+}
+
 // Another library was seen to take 1857 ms for a 1000 ms wait.
 TEST_F(MutexTest, TimedLocksEndInTime) {
   constexpr auto kWait = 2000ms;

@@ -166,6 +166,69 @@ TEST_F(BenchTest, LostLocksFailALimitOnErrors) {
   EXPECT_EQ(check("errors=1000").exit_status, 0);
 }
 
+TEST_F(BenchTest, RandomCallsCompeteEvenIfEachClientCouldHaveItsOwnLock) {
+  const Finished end = Run({"bench", "--duration", "2s", "--clients", "8", "--hold", "200ms",
+                            "--rate", "15", "--arrivals", "random", "--json", "--report", page_});
+  ASSERT_EQ(end.exit_status, 0) << end;
+  const Json run = Json::parse(end.out)["runs"][1];
+  EXPECT_EQ(run["shares_names"], true);
+  EXPECT_GT(run["hand_over_ms"]["max"], 0) << "a client has waited for another";
+  EXPECT_THAT(run["errors"], IsEmpty());
+  EXPECT_THAT(Page(), AllOf(Not(HasSubstr("its own")), Not(HasSubstr("never compete"))));
+}
+
+TEST_F(BenchTest, ANoteSaysIfTheClientsCannotCompete) {
+  EXPECT_THAT(Bench({"--names", "4", "--report", page_}).out,
+              AllOf(HasSubstr("each client has its own set of locks, so the clients never compete"),
+                    HasSubstr("add --rate and --arrivals random")));
+  EXPECT_THAT(Page(), HasSubstr("never compete"));
+  EXPECT_THAT(Bench({"--names", "2", "--max-holders", "2", "--json"}).err,
+              HasSubstr("each lock has a permit for every client that uses it"));
+  EXPECT_THAT(Bench({"--max-holders", "3"}).out,
+              AllOf(HasSubstr("the same 3 permits: there is a permit for every client"),
+                    Not(HasSubstr("fairness"))));
+  EXPECT_THAT(Bench({"--names", "2"}).out, Not(HasSubstr("never compete")));
+}
+
+TEST_F(BenchTest, ASingleClientUsesItsNames) {
+  const Finished end =
+      Run({"bench", "--duration", "200ms", "--clients", "1", "--names", "5", "--json"});
+  EXPECT_EQ(Json::parse(end.out)["runs"][0]["names_requested"], 5) << end;
+}
+
+TEST_F(BenchTest, TheServicesRunAndTheCheckHeadTheReport) {
+  const Finished failed =
+      Bench({"--names", "2", "--check", "max=0s", "--check", "errors=0", "--report", page_});
+  EXPECT_EQ(failed.exit_status, 1) << failed;
+  EXPECT_TRUE(failed.out.starts_with("3 clients, 2 locks: ")) << failed;
+  EXPECT_THAT(failed.out, HasSubstr("\n--check failed.\n"));
+  const std::string head = Page().substr(0, Page().find("<table>"));
+  EXPECT_THAT(head, AllOf(ContainsRegex("<p>3 clients, 2 locks: [0-9.,]+ acquire/release"),
+                          HasSubstr("--check failed.</b></p>\n<ul>\n"
+                                    "<li class=\"bad\">max of 3 clients, 2 locks is "),
+                          HasSubstr("<li>0 calls returned an error, within the limit of 0")));
+  EXPECT_EQ(Page().find("<h2>"), Page().find("<h2>3 clients, 2 locks"));
+
+  const Finished passed = Bench({"--check", "max=1m", "--report", page_});
+  EXPECT_THAT(passed.out, HasSubstr("\n--check passed.\n"));
+  EXPECT_THAT(passed.err, Not(HasSubstr("--check")));
+  EXPECT_THAT(Page(), HasSubstr("--check passed."));
+  EXPECT_THAT(Bench({}).out, Not(HasSubstr("--check")));
+}
+
+TEST_F(BenchTest, AComparisonWarnsOfAResultInWhichRandomCallsNeverMet) {
+  Json earlier = Json::parse(Bench({"--json", "--rate", "50", "--arrivals", "random"}).out);
+  const std::string before = dir_.File("before.json");
+  const auto warnings = [&] {
+    std::ofstream(before) << earlier;
+    return Bench({"--rate", "50", "--arrivals", "random", "--compare", before}).err;
+  };
+  EXPECT_THAT(warnings(), Not(HasSubstr("differ")));
+  for (Json& run : earlier["runs"]) run.erase("shares_names");
+  EXPECT_THAT(warnings(), AllOf(HasSubstr("competition for locks was off and is on"),
+                                Not(HasSubstr("the same lock: the workloads differ"))));
+}
+
 TEST_F(BenchTest, AComparisonWarnsOfOtherArrivals) {
   const Finished random = Bench({"--json", "--rate", "50", "--arrivals", "random"});
   EXPECT_EQ(Json::parse(random.out)["runs"][0]["arrivals"], "random") << random;
@@ -363,7 +426,7 @@ TEST_F(BenchTest, ThePageHasDateDurationAxesAndOnlyQuantilesWithEnoughSamples) {
   const std::string day = result["started"].get<std::string>().substr(0, 10);
   EXPECT_THAT(Page(),
               AllOf(ContainsRegex("Measured on " + day + " at [0-9:]+ UTC, for [0-9]"),
-                    HasSubstr(">slowest: "), Not(ContainsRegex(">p9|\\(p9")),
+                    HasSubstr(">slowest: "), Not(ContainsRegex(">p9[0-9.]*:|\\(p9")),
                     HasSubstr("The p95 needs 200 cycles."), HasSubstr(">time to acquire (ms"),
                     HasSubstr(">cycles per second<"), HasSubstr("of the run (s)<")));
 }

@@ -151,8 +151,8 @@ TEST_F(ScreensTest, Bench) {
     if (std::regex_search(screen, std::regex("median.*\n.*median.*\n.*median"))) break;
   }
   EXPECT_EQ(Masked(screen, kFigures), R"(
-# client: # acquire/release cycles per second. Acquiring takes TIME (median).
 # clients, each its own lock: # acquire/release cycles per second. Acquiring takes TIME (median). (The rate excludes pauses; --full runs without them.)
+# client: # acquire/release cycles per second. Acquiring takes TIME (median).
 # clients, the same lock: # acquire/release cycles per second. The lock reaches the next holder in TIME (median). The longest wait was TIME.
 The servers fsync each write (appendfsync always), so requests wait for the disk.
 

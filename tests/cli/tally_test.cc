@@ -373,6 +373,17 @@ TEST(BenchTally, OnlyRandomArrivalsShowTheWaitForABusyLock) {
   }
 }
 
+// Each lock is busy for a quarter of the time, so a quarter of the calls find it taken.
+TEST(BenchTally, RandomCallsMeetEvenIfThereAreMoreNamesThanClients) {
+  const LoadPlan plan = WithNames(
+      {.clients = 64, .duration = 600s, .hold = 99ms, .rate = 200, .has_random_arrivals = true},
+      80);
+  const LoadResult result = Model::Run(plan, {});
+  EXPECT_EQ(result.pace, Pace::kReached);
+  EXPECT_EQ(Ms(result.acquire.Quantile(0.7)), MedianMs(result));
+  EXPECT_GT(result.acquire.Quantile(0.8), 10ms);
+}
+
 TEST(BenchTally, ARateThatIsMissedBecauseOfTheHoldTimeIsNoOverload) {
   LoadPlan plan =
       WithNames({.clients = 8, .duration = 10s, .hold = 10ms, .is_requested_workload = true}, 8);
@@ -445,7 +456,32 @@ TEST(BenchTally, OnlyNamesThatWereUsedAreCounted) {
   EXPECT_EQ(Model::Run(slow, {}).names_used, 16U);
 }
 
-TEST(BenchPlan, ClientsShareANameOnlyIfThereAreTooFew) {
+TEST(BenchPlan, WithRandomArrivalsEachClientUsesAllNames) {
+  for (const std::size_t names : {1, 3, 8, 9, 100}) {
+    const LoadPlan plan = WithNames({.clients = 8, .has_random_arrivals = true}, names);
+    for (int client = 0; client < plan.clients; ++client) {
+      std::set<std::size_t> used;
+      for (std::uint64_t call = 0; call < 2'000; ++call) used.insert(plan.NameOf(client, call));
+      EXPECT_EQ(used.size(), names);
+    }
+  }
+}
+
+TEST(BenchPlan, ClientsMayWaitOnlyIfMoreOfThemCanMeetThanALockAdmits) {
+  const auto may_wait = [](std::size_t names, bool is_random, cli::Sharing sharing = {}) {
+    return WithNames({.clients = 8, .has_random_arrivals = is_random, .sharing = sharing}, names)
+        .MayWait();
+  };
+  EXPECT_TRUE(may_wait(7, false));
+  EXPECT_FALSE(may_wait(8, false));
+  EXPECT_TRUE(may_wait(100, true));
+  EXPECT_FALSE(may_wait(2, false, {.max_holders = 4}));
+  EXPECT_TRUE(may_wait(2, true, {.max_holders = 4}));
+  EXPECT_FALSE(may_wait(2, true, {.max_holders = 8}));
+  EXPECT_FALSE(may_wait(1, true, {.shared = true}));
+}
+
+TEST(BenchPlan, WithEvenArrivalsClientsShareANameOnlyIfThereAreTooFew) {
   for (const std::size_t names : {1, 3, 8, 9, 15, 100}) {
     const LoadPlan plan = WithNames({.clients = 8}, names);
     std::map<std::size_t, std::set<int>> users;

@@ -159,14 +159,15 @@ absl::Status CheckStdout() {
 }
 
 // Prints the finished runs, and `error` if it has ended the benchmark. JSON is one line.
-bool PrintResult(const BenchResult& result, const absl::Status& error, bool json) {
+bool PrintResult(const BenchResult& result, const CheckResult& check, const absl::Status& error,
+                 bool json) {
   if (!json) {
-    const bool printed = Print(BenchAsText(result));
+    const bool printed = Print(BenchAsText(result, check));
     if (!error.ok()) ReportError(error, false);
     return printed;
   }
   for (const std::string& warning : BenchWarnings(result)) PrintStderr("warning: " + warning);
-  if (const std::string note = ArrivalsNote(result); !note.empty()) PrintStderr("note: " + note);
+  for (const std::string& note : ContentionNotes(result)) PrintStderr("note: " + note);
   nlohmann::ordered_json object = BenchAsJson(result);
   if (!error.ok()) {
     object.update(ErrorAsJson(error));
@@ -179,10 +180,11 @@ bool PrintResult(const BenchResult& result, const absl::Status& error, bool json
 // Returns false if an output has failed. The figures are printed even if the page fails.
 bool ReportResult(const BenchCommand& command, PageFile& page,
                   const std::vector<RunSummary>& before, const BenchResult& result,
-                  const absl::Status& error) {
+                  const CheckResult& check, const absl::Status& error) {
   const bool json = command.common.json;
-  const absl::Status written = command.page.empty() ? absl::OkStatus() : page.Write(AsPage(result));
-  if (!PrintResult(result, error, json)) return false;
+  const absl::Status written =
+      command.page.empty() ? absl::OkStatus() : page.Write(AsPage(result, check));
+  if (!PrintResult(result, check, error, json)) return false;
   if (!before.empty()) {
     const Comparison comparison = CompareRuns(before, result);
     for (const std::string& warning : comparison.warnings) PrintStderr("warning: " + warning);
@@ -227,12 +229,15 @@ ExitStatus Bench(BenchCommand& command) {
     status = absl::DeadlineExceededError("no lock was acquired in time; use a longer --duration");
   }
 
-  const bool is_reported = ReportResult(command, page, before, result, status);
-  const bool passes_check = signal != 0 || command.check.Passes(result);
+  const CheckResult check = signal == 0 ? command.check.Judge(result) : CheckResult();
+  const bool is_reported = ReportResult(command, page, before, result, check, status);
+  for (const CheckResult::Finding& finding : check.findings) {
+    if (finding.kind != CheckResult::Kind::kKept) PrintStderr("--check: " + finding.text);
+  }
   if (!status.ok()) return ExitCodeOf(status);
   if (!is_reported) return kExitSystem;
   if (signal != 0) return interrupted;
-  return result.is_sound() && passes_check ? kExitOk : kExitFlaws;
+  return result.is_sound() && check.passes() ? kExitOk : kExitFlaws;
 }
 
 void AddLoadOptions(CLI::App& app, BenchCommand& command) {
@@ -266,7 +271,7 @@ void AddLoadOptions(CLI::App& app, BenchCommand& command) {
     command.plan.has_random_arrivals = word == "random";
   };
   app.add_option_function<std::string>("--arrivals", read_arrivals,
-                                       "Spacing of --rate: even or random (default: even)")
+                                       "Times and names of calls: even (default) or random")
       ->type_name("HOW");
 }
 
@@ -307,9 +312,9 @@ Command AddBench(CLI::App& app) {
   AddCommonOptions(*sub, command->common);
   command->common.uses_filter = true;
   sub->footer(
-      "Makes three runs: one client, many clients with one lock each, and many clients that "
-      "compete for one lock. Each run checks mutual exclusion and fencing tokens, and removes "
-      "its locks. An unused server keeps the server list.\n"
+      "Makes three runs: one client, many clients with many locks, and many clients that compete "
+      "for one lock. Each run checks mutual exclusion and fencing tokens, and removes its locks. "
+      "An unused server keeps the server list.\n"
       "Example:\n"
       "  holdfast bench --duration 2s --check p99=5ms --report locks.html");
   return {sub, [command] { return Bench(*command); }};

@@ -76,13 +76,20 @@ std::vector<BenchRun> RunsOf(const BenchPlan& bench, const ClientOptions& client
   LoadPlan alone = LoadOf(bench, ttl, 1, {"one"});
   alone.is_requested_workload = bench.clients == 1;
   std::vector<BenchRun> runs = {{"one_client", ClientsText(alone), alone}};
-  if (bench.clients == 1) return runs;
+  if (bench.clients == 1) {
+    if (bench.names > 1) {
+      runs.front().plan.names = NamesFor("one", bench.names);
+      runs.front().title += ", " + CountOf(bench.names, "lock");
+    }
+    return runs;
+  }
 
   const int names = bench.names == 0 ? bench.clients : bench.names;
   LoadPlan own = LoadOf(bench, ttl, bench.clients, NamesFor("own", names));
   own.is_requested_workload = true;
   const std::string all = ClientsText(own) + ", ";
-  const std::string locks = bench.names == 0 ? "each its own lock" : CountOf(names, "lock");
+  const bool has_lock_per_client = names == bench.clients && !own.SharesNames();
+  const std::string locks = has_lock_per_client ? "each its own lock" : CountOf(names, "lock");
   runs.push_back({"own_locks", all + locks, own});
 
   BenchRun same = {"same_lock", all + "the same lock", LoadOf(bench, ttl, bench.clients, {"same"})};

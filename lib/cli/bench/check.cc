@@ -23,28 +23,46 @@ std::optional<std::chrono::nanoseconds> ParseTimeLimit(const std::string& text) 
   return absl::ToChronoNanoseconds(time);
 }
 
-// The calls of an overloaded run start later and later, so its waits stay within a limit only
-// because the run ends.
-bool KeepsRate(const BenchRun& run) {
-  if (!run.result.is_overloaded) return true;
-  PrintStderr(
-      absl::StrCat("--check: the run with ", run.title,
-                   " did not reach --rate, so a longer run would exceed any latency limit"));
-  return false;
+using FindingKind = CheckResult::Kind;
+
+CheckResult::Finding FindingOf(const std::string& figure, bool is_kept, const std::string& limit) {
+  return {is_kept ? FindingKind::kKept : FindingKind::kExceeded,
+          absl::StrCat(figure, is_kept ? ", within" : ", above", " the limit of ", limit)};
 }
 
-bool KeepsErrorLimit(std::uint64_t limit, const BenchResult& result) {
+// The calls of an overloaded run start later and later, so its waits stay within a limit only
+// because the run ends.
+CheckResult::Finding FindingOfOverload(const BenchRun& run) {
+  return {FindingKind::kExceeded,
+          absl::StrCat("the run with ", run.title,
+                       " did not reach --rate, so a longer run would exceed any latency limit")};
+}
+
+CheckResult::Finding FindingOfErrors(std::uint64_t limit, const BenchResult& result) {
   std::uint64_t errors = 0;
   for (const BenchRun& run : result.runs) {
     for (const auto& [kind, count] : run.result.errors) errors += count;
   }
-  if (errors <= limit) return true;
-  PrintStderr(absl::StrCat("--check: ", CountOf(errors, "call"),
-                           " returned an error, above the limit of ", limit));
-  return false;
+  return FindingOf(CountOf(errors, "call") + " returned an error", errors <= limit,
+                   absl::StrCat(limit));
+}
+
+// Unlike InMs(), this keeps the digits that may tell a time from its limit.
+std::string InExactMs(std::chrono::duration<double, std::milli> time) {
+  return absl::StrCat(time.count(), " ms");
 }
 
 }  // namespace
+
+bool CheckResult::passes() const {
+  return !std::ranges::contains(findings, Kind::kExceeded, &Finding::kind);
+}
+
+std::string CheckResult::Verdict() const {
+  if (findings.empty()) return "";
+  if (!passes()) return "--check failed.";
+  return is_complete ? "--check passed." : "--check is incomplete, because a run has failed.";
+}
 
 absl::Status BenchCheck::Add(const std::string& text) {
   const std::size_t sign = std::min(text.find('='), text.size());
@@ -72,36 +90,37 @@ absl::Status BenchCheck::Add(const std::string& text) {
   return absl::OkStatus();
 }
 
-bool BenchCheck::Passes(const BenchResult& result) const {
-  bool passes = true;
-  for (const BenchRun& run : result.runs) {
-    const bool is_limited = run.plan.clients == 1 || run.plan.is_requested_workload;
+CheckResult BenchCheck::Judge(const BenchResult& result) const {
+  CheckResult check;
+  check.is_complete = result.failed_run.empty();
+  for (const BenchRun* const run : result.ServiceFirst()) {
+    const bool is_limited = run->plan.clients == 1 || run->plan.is_requested_workload;
     if (!is_limited || time_limits_.empty()) continue;
-    for (const TimeLimit& limit : time_limits_) passes &= Keeps(limit, run);
-    passes &= KeepsRate(run);
+    for (const TimeLimit& limit : time_limits_) JudgeTime(limit, *run, check);
+    if (run->result.is_overloaded) check.findings.push_back(FindingOfOverload(*run));
   }
-  if (most_errors_) passes &= KeepsErrorLimit(*most_errors_, result);
-  return passes;
+  if (most_errors_) check.findings.push_back(FindingOfErrors(*most_errors_, result));
+  return check;
 }
 
-bool BenchCheck::Keeps(const TimeLimit& limit, const BenchRun& run) {
-  using Milliseconds = std::chrono::duration<double, std::milli>;
-  const std::string what = absl::StrCat("--check: ", limit.quantile.name, " of ", run.title);
+void BenchCheck::JudgeTime(const TimeLimit& limit, const BenchRun& run, CheckResult& check) {
+  const std::string what = absl::StrCat(limit.quantile.name, " of ", run.title);
   if (run.result.acquired == 0) {
-    PrintStderr(
+    check.findings.emplace_back(
+        FindingKind::kExceeded,
         absl::StrCat(what, " is unknown, because no lock was granted in ", InMs(run.result.took)));
-    return false;
+    return;
   }
   const core::Histogram& waits = run.result.acquire;
   if (waits.count() < limit.quantile.least_samples) {
-    PrintStderr(absl::StrCat(what, " is uncertain: it needs ", limit.quantile.least_samples,
-                             " locks and has ", waits.count(), "; use a longer --duration"));
+    check.findings.emplace_back(
+        FindingKind::kUncertain,
+        absl::StrCat(what, " is uncertain: it needs ", limit.quantile.least_samples,
+                     " locks and has ", waits.count(), "; use a longer --duration"));
   }
   const std::chrono::nanoseconds time = waits.Quantile(limit.quantile.share);
-  if (time <= limit.time) return true;
-  PrintStderr(absl::StrCat(what, " is ", Milliseconds(time).count(), " ms, above the limit of ",
-                           Milliseconds(limit.time).count(), " ms"));
-  return false;
+  check.findings.push_back(
+      FindingOf(what + " is " + InExactMs(time), time <= limit.time, InExactMs(limit.time)));
 }
 
 }  // namespace holdfast::cli

@@ -13,14 +13,28 @@
 
 namespace holdfast::cli {
 
+// How a result compares with the limits. It has no findings if there are no limits.
+struct CheckResult {
+  enum class Kind { kKept, kExceeded, kUncertain };
+  struct Finding {
+    Kind kind;
+    std::string text;  // "p99 of 1 client is 2 ms, within the limit of 5 ms"
+  };
+
+  bool passes() const;
+  // Returns "--check passed." or a similar sentence, or "" if there are no findings.
+  std::string Verdict() const;
+
+  std::vector<Finding> findings;  // Those of the run that models the user's service come first.
+  bool is_complete = true;        // Otherwise an error has prevented some runs.
+};
+
 class BenchCheck {
  public:
   // Adds a limit such as p99=0.5ms or errors=0.
   absl::Status Add(const std::string& text);
 
-  // Returns whether all limits are kept. Prints those that are not, and those that rest on too few
-  // samples.
-  bool Passes(const BenchResult& result) const;
+  CheckResult Judge(const BenchResult& result) const;
 
  private:
   // A limit on the time to acquire a lock in the first two runs.
@@ -29,7 +43,7 @@ class BenchCheck {
     std::chrono::nanoseconds time{};
   };
 
-  static bool Keeps(const TimeLimit& limit, const BenchRun& run);
+  static void JudgeTime(const TimeLimit& limit, const BenchRun& run, CheckResult& check);
 
   std::vector<TimeLimit> time_limits_;
   std::optional<std::uint64_t> most_errors_;  // Of all runs together.

@@ -195,12 +195,14 @@ class Load::Worker {
         options_(sharing_.AppliedTo(WaitingOptionsOf(plan_))),
         timer_(client.get_executor()) {}
 
-  // Acquires and releases the first lock, without counting it.
-  std::future<absl::Status> TryCycle(std::chrono::milliseconds wait = {}) {
+  // Acquires and releases this client's first lock, without counting it.
+  std::future<absl::Status> TryCycle() { return TryCycle(Name(), /*wait=*/{}); }
+
+  std::future<absl::Status> TryCycle(const std::string& name, std::chrono::milliseconds wait) {
     const auto done = std::make_shared<std::promise<absl::Status>>();
     std::future<absl::Status> result = done->get_future();
     const AcquireOptions options = sharing_.AppliedTo({.ttl = plan_.ttl, .wait = wait});
-    client_.Acquire(Name(), options, [done](absl::StatusOr<Lock> lock) {
+    client_.Acquire(name, options, [done](absl::StatusOr<Lock> lock) {
       if (!lock.ok()) return done->set_value(lock.status());
       lock->Release([done](const absl::Status& end) { done->set_value(end); });
     });
@@ -379,7 +381,7 @@ absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
     const bool ends_batch = number % kConnectionsPerBatch == 0 || number + 1 == plan.clients;
     if (ends_batch) RETURN_IF_ERROR(load->AwaitConnections(std::exchange(batch, {})));
   }
-  if (plan.IsContended()) RETURN_IF_ERROR(load->QueueOnce());
+  if (plan.MayWait()) RETURN_IF_ERROR(load->QueueOnce());
   if (plan.in_bursts) {
     ASSIGN_OR_RETURN(const Tally::Time cycle, load->TimeOfOneCycle());
     load->bursts_ = Bursts(plan, cycle);
@@ -389,7 +391,7 @@ absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
 
 // The clients of a batch may want the same lock. One that has lost the race is connected too.
 absl::Status Load::AwaitConnections(std::vector<std::future<absl::Status>> cycles) const {
-  const bool may_compete = workers_.size() > 1 && std::ssize(plan_.names) < plan_.clients;
+  const bool may_compete = workers_.size() > 1 && plan_.SharesNames();
   for (auto& cycle : cycles) {
     absl::Status result = Await(std::move(cycle));
     const bool has_lost_race = may_compete && (IsHeldByOther(result) || IsUndecided(result));
@@ -403,7 +405,9 @@ absl::Status Load::AwaitConnections(std::vector<std::future<absl::Status>> cycle
 absl::Status Load::QueueOnce() {
   constexpr std::chrono::seconds kPatience{5};
   std::vector<std::future<absl::Status>> cycles;
-  for (const auto& worker : workers_) cycles.push_back(worker->TryCycle(kPatience));
+  for (const auto& worker : workers_) {
+    cycles.push_back(worker->TryCycle(plan_.names.front(), kPatience));
+  }
   for (auto& cycle : cycles) {
     Await(std::move(cycle)).IgnoreError();
     RETURN_IF_ERROR(CheckMayGoOn());

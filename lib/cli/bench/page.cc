@@ -198,9 +198,11 @@ std::string TilesOf(const BenchRun& run) {
            QuantileTile(times, kBenchP99, "to acquire an uncontended lock");
   }
   if (run.name == "own_locks") {
-    return Tile(
-        RateText(run.result.per_second),
-        absl::StrCat("acquire/release cycles per second for ", run.plan.clients, " clients"));
+    const std::string wait = absl::StrCat("to acquire a lock with ", run.plan.clients, " clients");
+    return Tile(RateText(run.result.per_second),
+                absl::StrCat("acquire/release cycles per second for ", run.plan.clients,
+                             " clients")) +
+           QuantileTile(times, kBenchMedian, wait) + QuantileTile(times, kBenchP99, wait);
   }
   // Nobody has to wait in these runs.
   if (!run.plan.IsContended()) {
@@ -222,10 +224,22 @@ std::string WarningsBox(const BenchResult& result) {
   for (const std::string& warning : BenchWarnings(result)) {
     absl::StrAppend(&html, "<p>", EscapedHtml(warning), "</p>\n");
   }
-  if (const std::string note = ArrivalsNote(result); !note.empty()) {
+  for (const std::string& note : ContentionNotes(result)) {
     absl::StrAppend(&html, "<p>", EscapedHtml(note), "</p>\n");
   }
   return html.empty() ? "" : absl::StrCat("<div class=\"warnings\">\n", html, "</div>\n");
+}
+
+std::string CheckBox(const CheckResult& check) {
+  if (check.findings.empty()) return "";
+  const auto style = [](bool is_bad) { return is_bad ? " class=\"bad\"" : ""; };
+  std::string html =
+      absl::StrCat("<p", style(!check.passes()), "><b>", check.Verdict(), "</b></p>\n<ul>\n");
+  for (const CheckResult::Finding& finding : check.findings) {
+    absl::StrAppend(&html, "<li", style(finding.kind == CheckResult::Kind::kExceeded), ">",
+                    EscapedHtml(finding.text), "</li>\n");
+  }
+  return html + "</ul>\n";
 }
 
 // The first row is the heading.
@@ -264,10 +278,9 @@ std::string CostTable(const BenchResult& result) {
                       absl::StrJoin(CostNotes(result), " "), "</p>\n");
 }
 
-std::string PageSummary(const BenchResult& result) {
-  std::string html =
-      absl::StrCat("<p class=\"note\">", WhenText(result), "</p>\n", WarningsBox(result), "<p>",
-                   EscapedHtml(Headline(result.runs.front())));
+std::string PageSummary(const BenchResult& result, const CheckResult& check) {
+  std::string html = absl::StrCat("<p class=\"note\">", WhenText(result), "</p>\n<p>",
+                                  EscapedHtml(Headline(*result.ServiceFirst().front())));
   if (const std::string fsync = FsyncText(result); !fsync.empty()) {
     absl::StrAppend(&html, " <b>", fsync, "</b>");
   }
@@ -275,8 +288,10 @@ std::string PageSummary(const BenchResult& result) {
               ? " " + CheckedText(result) + ".</p>\n"
               : "</p>\n<p class=\"bad\">Two clients held a lock at once, or a fencing "
                 "token did not increase. This is a safety violation.</p>\n";
+  html += CheckBox(check);
+  html += WarningsBox(result);
   html += "<div class=\"figures\">\n";
-  for (const BenchRun& run : result.runs) html += TilesOf(run);
+  for (const BenchRun* const run : result.ServiceFirst()) html += TilesOf(*run);
   return absl::StrCat(html, "</div>\n", WorkloadTable(result), CostTable(result));
 }
 
@@ -299,11 +314,11 @@ std::string NodesTable(const BenchResult& result) {
 
 }  // namespace
 
-std::string AsPage(const BenchResult& result) {
-  std::string html = kHead + PageSummary(result);
-  for (const BenchRun& run : result.runs) {
-    absl::StrAppend(&html, "<h2>", EscapedHtml(run.title), ": time to acquire a lock</h2>\n",
-                    SamplesNote(run), QuantileChart(run.result), RateChart(run));
+std::string AsPage(const BenchResult& result, const CheckResult& check) {
+  std::string html = kHead + PageSummary(result, check);
+  for (const BenchRun* const run : result.ServiceFirst()) {
+    absl::StrAppend(&html, "<h2>", EscapedHtml(run->title), ": time to acquire a lock</h2>\n",
+                    SamplesNote(*run), QuantileChart(run->result), RateChart(*run));
   }
   html +=
       "<p class=\"note\">A percentile is shown only if at least 10 samples lie above it. A longer "

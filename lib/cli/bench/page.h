@@ -4,12 +4,13 @@
 
 #include <string>
 
+#include "cli/bench/check.h"
 #include "cli/bench/result.h"
 
 namespace holdfast::cli {
 
 // Returns an HTML document that needs nothing else.
-std::string AsPage(const BenchResult& result);
+std::string AsPage(const BenchResult& result, const CheckResult& check);
 
 }  // namespace holdfast::cli
 

@@ -55,6 +55,14 @@ int LoadPlan::MostHolders() const {
   return static_cast<int>(std::min<std::int64_t>(clients, places));
 }
 
+bool LoadPlan::SharesNames() const {
+  return clients > 1 && (has_random_arrivals || std::ssize(names) < clients);
+}
+
+bool LoadPlan::MayWait() const {
+  return IsContended() || (has_random_arrivals && HoldersPerName() < clients);
+}
+
 double LoadPlan::MostPerSecond() const {
   if (hold.count() == 0) return std::numeric_limits<double>::infinity();
   using Seconds = std::chrono::duration<double>;
@@ -67,7 +75,7 @@ bool LoadPlan::IsHeavy() const { return MostHolders() > 1 && MostPerSecond() > k
 
 std::size_t LoadPlan::NameOf(int client, std::uint64_t call) const {
   const auto step = static_cast<std::size_t>(clients);
-  if (has_random_arrivals && names.size() < step) {
+  if (has_random_arrivals) {
     // If the names took turns, the calls for each of them would be almost evenly spaced.
     return RandomBits(kSeedOfNames, call * step + static_cast<std::size_t>(client)) % names.size();
   }

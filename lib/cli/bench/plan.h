@@ -35,15 +35,19 @@ struct LoadPlan {
   int HoldersPerName() const;
   // How many clients can hold a lock at the same time.
   int MostHolders() const;
-  // Whether some clients have to wait for others.
+  // Whether some clients have to wait for others if all of them call at once.
   bool IsContended() const { return MostHolders() < clients; }
+  // Whether two clients ever ask for the same name.
+  bool SharesNames() const;
+  // Whether a client can find its lock taken, even if only by chance.
+  bool MayWait() const;
   // The rate that the hold time allows. It is infinite without a hold time.
   double MostPerSecond() const;
   // Whether the clients could overload a server if they neither paused nor had a rate.
   bool IsHeavy() const;
 
-  // Returns the index of the name for a client's call, of which the first has the number 0. Clients
-  // share a name only if there are fewer names than clients.
+  // Returns the index of the name for a client's call, of which the first has the number 0. With
+  // random arrivals, that is any name. Otherwise clients share names only if there are too few.
   std::size_t NameOf(int client, std::uint64_t call) const;
 };
 

@@ -53,6 +53,7 @@ Json RunAsJson(const BenchRun& run) {
           {"threads", run.plan.threads},
           {"names", result.names_used},
           {"names_requested", run.plan.names.size()},
+          {"shares_names", run.plan.SharesNames()},
           {"mode", run.plan.sharing.mode()},
           {"max_holders", run.plan.sharing.max_holders},
           {"hold_ms", run.plan.hold.count()},
@@ -104,6 +105,14 @@ std::uint64_t BenchResult::acquired() const {
   std::uint64_t sum = 0;
   for (const BenchRun& run : runs) sum += run.result.acquired;
   return sum;
+}
+
+std::vector<const BenchRun*> BenchResult::ServiceFirst() const {
+  std::vector<const BenchRun*> ordered;
+  for (const BenchRun& run : runs) {
+    ordered.insert(run.plan.is_requested_workload ? ordered.begin() : ordered.end(), &run);
+  }
+  return ordered;
 }
 
 Json BenchAsJson(const BenchResult& result) {

@@ -60,6 +60,8 @@ struct BenchResult {
   // Whether no two clients ever held a lock at once, and all fences rose.
   bool is_sound() const;
   std::uint64_t acquired() const;
+  // Returns the runs, of which the one that models the user's service comes first.
+  std::vector<const BenchRun*> ServiceFirst() const;
 };
 
 nlohmann::ordered_json BenchAsJson(const BenchResult& result);

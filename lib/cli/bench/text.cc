@@ -61,6 +61,7 @@ std::string ErrorsWarning(const LoadResult& result) {
 
 std::string WhyUnreachable(const BenchRun& run) {
   constexpr double kSaturated = 0.8;
+  constexpr std::uint64_t kCallsPerRareWait = 4;
   const LoadPlan& plan = run.plan;
   if (plan.rate > plan.MostPerSecond()) {
     return absl::StrCat("with ", CountOf(plan.MostHolders(), "holder"), " at a time, a --hold of ",
@@ -70,7 +71,10 @@ std::string WhyUnreachable(const BenchRun& run) {
   if (run.server_cpu && *run.server_cpu >= kSaturated * run.result.took) {
     return absl::StrCat("a server used ", 100 * *run.server_cpu / run.result.took, " % of a CPU");
   }
-  if (plan.IsContended()) return "the clients had to wait for each other";
+  // With random arrivals, clients also meet by chance. Each handover is a call that had to wait.
+  const bool have_often_met =
+      kCallsPerRareWait * run.result.hand_over.count() > run.result.acquired;
+  if (plan.IsContended() || have_often_met) return "the clients had to wait for each other";
   const auto cycle =
       run.result.median_call + plan.hold + run.result.release.Quantile(kBenchMedian.share);
   return absl::StrCat("a client makes one call at a time, and a cycle took ", InMs(cycle),
@@ -138,6 +142,43 @@ void AddPollingWarning(const BenchResult& result, std::vector<std::string>& warn
   }
 }
 
+// A title such as "64 clients, 1,000 locks" suggests that the clients compete for the locks. Those
+// of readers, and "each its own lock", do not.
+std::string NoCompetitionNote(const BenchRun& run) {
+  const LoadPlan& plan = run.plan;
+  if (plan.clients == 1 || plan.sharing.shared || plan.MayWait()) return "";
+  if (!plan.SharesNames() && std::ssize(plan.names) == plan.clients) return "";
+  if (plan.HoldersPerName() >= plan.clients) {
+    return run.title +
+           ": there is a permit for every client, so the clients never compete. To measure waits, "
+           "use more --clients than --max-holders.";
+  }
+  return absl::StrCat(run.title, ": ",
+                      plan.SharesNames() ? "each lock has a permit for every client that uses it"
+                                         : "each client has its own set of locks",
+                      ", so the clients never compete. To let each call pick from all locks, add ",
+                      plan.rate > 0 ? "" : "--rate and ", "--arrivals random.");
+}
+
+// Returns a sentence if evenly spaced calls have hidden the waiting for a busy lock, or else "".
+std::string ArrivalsNote(const BenchResult& result) {
+  constexpr double kNoticeableShare = 0.25;
+  for (const BenchRun& run : result.runs) {
+    const LoadPlan& plan = run.plan;
+    const bool is_even = run.result.pace == Pace::kReached && !plan.has_random_arrivals;
+    if (!is_even || !plan.IsContended()) continue;
+    const std::chrono::duration<double> turn =
+        plan.hold + run.result.release.Quantile(kBenchMedian.share);
+    const double busy_share = std::min(plan.rate * turn.count() / plan.MostHolders(), 1.0);
+    if (busy_share < kNoticeableShare) continue;
+    return absl::StrCat(
+        run.title, ": a lock was busy for about ", std::lround(100 * busy_share),
+        " % of the time, but --rate spaces calls evenly, so they seldom had to wait for it. "
+        "Independent callers would wait longer; to measure that, add --arrivals random.");
+  }
+  return "";
+}
+
 std::string WaitsTable(const BenchResult& result) {
   Rows rows = {{"WORKLOAD", "CYCLES", "PER SECOND", "P50", "P95", "P99", "P99.9", "MAX"}};
   bool omits = false;
@@ -157,7 +198,7 @@ std::string WaitsTable(const BenchResult& result) {
 
 std::string FairnessText(const BenchResult& result) {
   const BenchRun& run = result.runs.back();
-  if (run.name != "same_lock" || run.result.acquired == 0) return "";
+  if (run.name != "same_lock" || !run.plan.MayWait() || run.result.acquired == 0) return "";
   return absl::StrCat(run.title, ": fairness ", std::round(run.result.fairness * 100) / 100,
                       " (1 is fair); ", 100 * run.result.again / run.result.acquired,
                       " % of the locks went to the previous holder.\n");
@@ -306,22 +347,12 @@ std::vector<std::string> BenchWarnings(const BenchResult& result) {
   return warnings;
 }
 
-std::string ArrivalsNote(const BenchResult& result) {
-  constexpr double kNoticeableShare = 0.25;
-  for (const BenchRun& run : result.runs) {
-    const LoadPlan& plan = run.plan;
-    const bool is_even = run.result.pace == Pace::kReached && !plan.has_random_arrivals;
-    if (!is_even || !plan.IsContended()) continue;
-    const std::chrono::duration<double> turn =
-        plan.hold + run.result.release.Quantile(kBenchMedian.share);
-    const double busy_share = std::min(plan.rate * turn.count() / plan.MostHolders(), 1.0);
-    if (busy_share < kNoticeableShare) continue;
-    return absl::StrCat(
-        run.title, ": a lock was busy for about ", std::lround(100 * busy_share),
-        " % of the time, but --rate spaces calls evenly, so they seldom had to wait for it. "
-        "Independent callers would wait longer; to measure that, add --arrivals random.");
-  }
-  return "";
+std::vector<std::string> ContentionNotes(const BenchResult& result) {
+  std::vector<std::string> notes;
+  for (const BenchRun& run : result.runs) notes.push_back(NoCompetitionNote(run));
+  notes.push_back(ArrivalsNote(result));
+  std::erase(notes, "");
+  return notes;
 }
 
 Rows CostRows(const BenchResult& result) {
@@ -347,14 +378,15 @@ std::vector<std::string> CostNotes(const BenchResult& result) {
           "Errors include failed attempts that were retried."};
 }
 
-std::string BenchAsText(const BenchResult& result) {
+std::string BenchAsText(const BenchResult& result, const CheckResult& check) {
   std::string text;
-  for (const BenchRun& run : result.runs) absl::StrAppend(&text, Headline(run), "\n");
+  for (const BenchRun* const run : result.ServiceFirst()) text += Headline(*run) + "\n";
+  if (const std::string verdict = check.Verdict(); !verdict.empty()) text += verdict + "\n";
   if (const std::string fsync = FsyncText(result); !fsync.empty()) text += fsync + "\n";
   const std::vector<std::string> warnings = BenchWarnings(result);
   if (!warnings.empty()) text += "\n";
   for (const std::string& warning : warnings) absl::StrAppend(&text, "warning: ", warning, "\n");
-  if (const std::string note = ArrivalsNote(result); !note.empty()) {
+  for (const std::string& note : ContentionNotes(result)) {
     absl::StrAppend(&text, "\nnote: ", note, "\n");
   }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/bench/check.h"
 #include "cli/bench/result.h"
 #include "cli/bench/servers.h"
 #include "cli/common/report.h"
@@ -46,15 +47,15 @@ std::string FsyncText(const BenchResult& result);
 // Returns sentences on what went wrong: outages, errors, missed rates, and a run that has failed.
 std::vector<std::string> BenchWarnings(const BenchResult& result);
 
-// Returns a sentence if evenly spaced calls have hidden the waiting for a busy lock, or else "".
-std::string ArrivalsNote(const BenchResult& result);
+// Returns sentences on the waits for busy locks that the workload has hidden or ruled out.
+std::vector<std::string> ContentionNotes(const BenchResult& result);
 
 // Returns a heading, and for each run the server's CPU time, the longest gap and the errors.
 Rows CostRows(const BenchResult& result);
 // Returns the sentences that explain those columns.
 std::vector<std::string> CostNotes(const BenchResult& result);
 
-std::string BenchAsText(const BenchResult& result);
+std::string BenchAsText(const BenchResult& result, const CheckResult& check);
 
 }  // namespace holdfast::cli
 

@@ -37,6 +37,12 @@ std::string UrlOf(const Workload& workload) {
   return "redis://127.0.0.1:" + std::to_string(workload.port);
 }
 
+// A template, because the options of an earlier commit may lack this member.
+template <class Options>
+void SetBusyPoll(Options& options, bool busy_poll) {
+  if constexpr (requires { options.busy_poll; }) options.busy_poll = busy_poll;
+}
+
 RedisOptions RedisOptionsFor(const Workload& workload) {
   RedisOptions options;
   if (workload.is_cluster) {
@@ -45,6 +51,7 @@ RedisOptions RedisOptionsFor(const Workload& workload) {
     options.url = UrlOf(workload);
   }
   options.command_timeout = kPatience;
+  SetBusyPoll(options, workload.busy_poll);
   return options;
 }
 

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <concepts>
 #include <cstddef>
+#include <initializer_list>
 #include <span>
 #include <string>
 #include <string_view>
@@ -72,8 +73,7 @@ class Command {
   // Makes a command from its name and arguments, which may be strings or numbers.
   template <detail::CommandArgument First, detail::CommandArgument... More>
   Command(const First& first, const More&... more) {  // NOLINT(google-explicit-constructor)
-    const detail::CommandWord words[] = {detail::CommandWord(first), detail::CommandWord(more)...};
-    AddWords(words);
+    Add(first, more...);
   }
 
   // Makes a command from a list of strings, which are its name followed by its arguments.
@@ -84,7 +84,7 @@ class Command {
   // converting braces, as in `Command({"GET", key})`, to a vector.
   template <std::same_as<std::vector<std::string>> Words>
   Command(const Words& words) {  // NOLINT(google-explicit-constructor)
-    AddWords(words);
+    AddAll(words);
   }
 
   // Makes an independent copy of another command, with all its arguments.
@@ -108,8 +108,7 @@ class Command {
   // string_view that points into this command, such as the result of word().
   template <detail::CommandArgument... Arguments>
   Command& Add(const Arguments&... arguments) & {
-    // A copy, since a word of this command moves when the command grows.
-    (AddWord(std::string(std::string_view(detail::CommandWord(arguments)))), ...);
+    AddWords(std::initializer_list<std::string_view>{detail::CommandWord(arguments)...});
     return *this;
   }
 
@@ -126,10 +125,9 @@ class Command {
     for (const auto& argument : arguments) {
       // A text may have a member `first`, too.
       if constexpr (!requires { detail::CommandWord(argument); }) {
-        AddWord(detail::CommandWord(argument.first));
-        AddWord(detail::CommandWord(argument.second));
+        Add(argument.first, argument.second);
       } else {
-        AddWord(detail::CommandWord(argument));
+        Add(argument);
       }
     }
     return *this;
@@ -172,15 +170,7 @@ class Command {
   friend bool operator==(const Command&, const Command&) = default;
 
  private:
-  template <class Words>
-  void AddWords(const Words& words) {
-    constexpr std::size_t kAroundWord = 16;  // Mostly less.
-    std::size_t size = 0;
-    for (const std::string_view word : words) size += word.size() + kAroundWord;
-    body_.reserve(size);
-    for (const std::string_view word : words) AddWord(word);
-  }
-  void AddWord(std::string_view word);  // `word` must not be a part of body_.
+  void AddWords(std::span<const std::string_view> words);  // They may point into `body_`.
 
   std::string body_;  // The words as RESP bulk strings.
   std::size_t size_ = 0;

@@ -10,7 +10,6 @@
 #ifndef HOLDFAST_REDIS_H_
 #define HOLDFAST_REDIS_H_
 
-#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
@@ -122,7 +121,8 @@ class Redis {
 
   // Starts to watch keys for an optimistic transaction (WATCH), on a separate connection. Read the
   // keys through the returned Watch, and then call its Transaction, which is executed only if none
-  // of the keys has changed meanwhile.
+  // of the keys has changed meanwhile. The client keeps up to 64 connections of earlier Watch
+  // objects for reuse, and closes each after 5 to 10 s without use.
   // Signature: void(absl::StatusOr<Watch>).
   // Limits: on a cluster, all keys must be in one slot.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Watch>)) CompletionToken>
@@ -190,15 +190,14 @@ class Redis {
   explicit Redis(std::shared_ptr<detail::RedisHandle> handle, std::string node = {})
       : handle_(std::move(handle)), node_(std::move(node)) {}
 
-  // Calls `done` in a handler of its own on the client's strand, so that an exception there harms
-  // nothing else. `parts` multiplies the limits of each reply.
-  void StartExecute(Command command, detail::Completion<absl::StatusOr<Reply>> done,
-                    std::size_t parts = 1) const;
-  void StartPipeline(Batch batch, detail::Completion<std::vector<absl::StatusOr<Reply>>> done,
-                     std::size_t parts = 1) const;
+  // Calls `done` on the client's strand, but outside of its work, so that an exception there harms
+  // nothing else.
+  void StartExecute(Command command, detail::Completion<absl::StatusOr<Reply>> done) const;
+  void StartPipeline(Batch batch,
+                     detail::Completion<std::vector<absl::StatusOr<Reply>>> done) const;
   void StartTransaction(Batch batch,
                         detail::Completion<absl::StatusOr<std::vector<Reply>>> done) const;
-  void StartWatch(Arguments keys, detail::Completion<absl::StatusOr<Watch>> done) const;
+  void StartWatch(const Arguments& keys, detail::Completion<absl::StatusOr<Watch>> done) const;
   void StartRun(const Script& script, const Arguments& keys, const Arguments& arguments,
                 detail::Completion<absl::StatusOr<Reply>> done) const;
   void StartSubscribe(Channels channels, SubscriptionHandler handler,
@@ -243,10 +242,10 @@ class Watch {
   // Takes over the connection and the watched keys of another Watch.
   Watch(Watch&&) noexcept = default;
 
-  // Stops watching this object's keys, and takes over those of another Watch.
+  // Ends this object's watch, and takes over that of another Watch.
   Watch& operator=(Watch&&) noexcept = default;
 
-  // Stops watching the keys, and closes the connection that was opened for them.
+  // Ends the watch, and gives its connection back to the client.
   ~Watch() = default;
 
   // Sends one command on this Watch's connection, for example to read the watched keys. Like

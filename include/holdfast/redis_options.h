@@ -234,6 +234,11 @@ struct RedisOptions {
   // for a rotated password. If you set it, it replaces the Redis servers' passwords in all other
   // options, and `cluster_credentials` must be empty.
   CredentialsProvider credentials = {};
+
+  // Whether the client polls briefly for a reply before it sleeps, while calls are frequent and
+  // replies are fast. That trades CPU time for latency (docs/reference/cpp.md, Busy polling). In
+  // `ClientOptions::cache`, the lock client's `busy_poll` must also be true.
+  bool busy_poll = true;
 };
 
 // The role of a server that `Redis::Nodes` lists.

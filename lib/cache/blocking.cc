@@ -1,9 +1,7 @@
 #include <algorithm>
 #include <array>
-#include <asio/bind_cancellation_slot.hpp>
-#include <asio/cancellation_signal.hpp>
-#include <asio/post.hpp>
 #include <exception>
+#include <functional>
 #include <utility>
 #include <variant>
 
@@ -170,22 +168,14 @@ ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions o
   const bool is_nested = detail::ThreadHold::Exists(lock_client, full_key);
   if (is_nested) options.wait = std::min(options.wait, std::chrono::milliseconds(0));
   const auto caller = std::make_shared<WaitingCaller>();
-  const auto signal = std::make_shared<asio::cancellation_signal>();
-  auto emit = [thread = thread_, signal] {
-    // A cancellation signal is not thread-safe, so only the loop uses it.
-    asio::post(thread->io(), [signal] { signal->emit(asio::cancellation_type::terminal); });
-  };
   // Set after the start of the call, and then notices an earlier stop request.
-  std::optional<std::stop_callback<decltype(emit)>> on_cancel;
+  std::optional<std::stop_callback<std::function<void()>>> on_cancel;
   ComputeEvent event = thread_->Await<ComputeEvent>([&](auto handler) {
     caller->tell = std::move(handler);
     auto ask_caller = [caller](Cache::Done done) { caller->tell(std::move(done)); };
-    auto on_result = [caller](ComputeResult value) { caller->tell(std::move(value)); };
     auto [start, stop] = cache_->MakeGetOrCompute(key, options, std::move(ask_caller), lock_access);
-    detail::Initiate<ComputeResult>(
-        asio::bind_cancellation_slot(signal->slot(), std::move(on_result)), cache_->get_executor(),
-        std::move(start), std::move(stop));
-    on_cancel.emplace(cancel, emit);
+    start([caller](ComputeResult value) { caller->tell(std::move(value)); });
+    on_cancel.emplace(cancel, std::move(stop));
   });
   auto* done = std::get_if<Cache::Done>(&event);
   if (done == nullptr) {

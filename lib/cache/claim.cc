@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <asio/bind_executor.hpp>
+#include <bit>
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
@@ -16,41 +17,16 @@
 namespace holdfast::detail {
 namespace {
 
-// Every computation has the first claim. One that replaces a stale value also has the second.
-// Processes of different versions must agree on these names.
-constexpr std::string_view kComputeClaim = ":holdfast-compute:";
-constexpr std::string_view kRefreshClaim = ":holdfast-refresh:";
 static_assert(kComputeClaim.size() == kRefreshClaim.size());
 
-constexpr std::size_t kSlotLetters = 4;
+// A claim ends with letters from '@' to 'O', each of which has four bits of a number.
+constexpr std::string_view kLettersOfZero = "@@@@";
 
-// Writes four bits of `number` into each letter, from '@' to 'O'.
-std::string SlotLetters(unsigned number) {
-  std::string letters;
-  for (std::size_t i = 0; i < kSlotLetters; ++i, number >>= 4) {
-    letters += static_cast<char>('@' + (number & 15));
-  }
-  return letters;
-}
-
-// Returns `key`, `kind`, and letters that put the result into the cluster slot of `key`. So a claim
-// is below the cache's prefix, where ACLs allow it. A hash tag could not be added to every key.
-std::string ClaimOf(std::string_view key, std::string_view kind) {
-  // A CRC is linear: other letters flip the same bits of the slot, whatever precedes them.
-  using Table = std::array<std::uint16_t, core::kSlots>;
-  static constinit net::PerProcess<Table> kept;
-  const Table& letters_that_flip = kept.Get([] {
-    Table table{};
-    const std::uint16_t first = core::SlotOf(SlotLetters(0));
-    for (unsigned number = 1U << 16; number-- > 0;) {
-      table[core::SlotOf(SlotLetters(number)) ^ first] = static_cast<std::uint16_t>(number);
-    }
-    return table;
-  });
-  std::string claim = std::string(key).append(kind).append(SlotLetters(0));
-  const std::uint16_t number = letters_that_flip[core::SlotOf(claim) ^ core::SlotOf(key)];
-  return claim.replace(claim.size() - kSlotLetters, kSlotLetters, SlotLetters(number));
-}
+// A CRC is linear: other letters flip the same bits of the slot, whatever precedes them. For each
+// bit of the slot, this is the smallest number that flips only that bit.
+constexpr std::array<std::uint16_t, 14> kNumberThatFlips = {0x88d4, 0x808a, 0x9007, 0x9efb, 0x19a2,
+                                                            0x0c93, 0x1184, 0x8eed, 0x1efb, 0x8022,
+                                                            0x89c4, 0x82aa, 0x9447, 0x967b};
 
 std::string NewClaimToken() { return absl::StrCat(net::RandomNumber(), "-", net::RandomNumber()); }
 
@@ -94,6 +70,22 @@ const Script& TakeFreeClaimScript() {
 }
 
 }  // namespace
+
+// The letters put the claim into the cluster slot of `key`. So a claim is below the cache's prefix,
+// where ACLs allow it. A hash tag could not be added to every key.
+std::string ClaimOf(std::string_view key, std::string_view kind) {
+  std::string claim =
+      absl::StrCat(core::ToAbsl(key), core::ToAbsl(kind), core::ToAbsl(kLettersOfZero));
+  unsigned number = 0;
+  for (unsigned wrong = core::SlotOf(claim) ^ core::SlotOf(key); wrong != 0; wrong &= wrong - 1) {
+    number ^= kNumberThatFlips[static_cast<std::size_t>(std::countr_zero(wrong))];
+  }
+  for (char& letter : std::span(claim).last(kLettersOfZero.size())) {
+    letter = static_cast<char>('@' + (number & 15));
+    number >>= 4;
+  }
+  return claim;
+}
 
 Claim::Claim(Redis redis, asio::any_io_executor strand, std::string key, const Lookup& found,
              std::chrono::milliseconds ttl)
@@ -149,19 +141,20 @@ void Claim::Store(std::string_view value, CacheExpiry expiry, Done done) {
   const net::CallScope scope;
   // With EVALSHA, a server that does not know the script would need the value a second time.
   Command eval("EVAL", EndClaimScript().text(), 1 + claims_.size(), key_);
-  eval.AddAll(claims_).Add(token_, replaced_sha1_);
-  Arguments flags;
-  expiry.AddTo(flags);
-  auto on_reply = [weak = weak_from_this(), value, flags,
-                   done = std::move(done)](const absl::StatusOr<Reply>& reply) mutable {
+  eval.AddAll(claims_);
+  expiry.AddTo(eval, token_, replaced_sha1_, value);
+  auto on_reply = [weak = weak_from_this(), value, expiry,
+                   done = std::move(done)](const absl::StatusOr<Reply>& reply) {
     const absl::Status& status = reply.status();
     const bool no_scripts = absl::IsPermissionDenied(status) || absl::IsUnimplemented(status);
     const auto self = weak.lock();
     if (!no_scripts || !self) return done();
-    if (self->replaced_sha1_.empty()) flags.Add("NX");
-    self->StoreWithoutScript(WithValue({"SET", self->key_}, value, flags), done);
+    Command set;
+    expiry.AddTo(set, "SET", self->key_, value);
+    if (self->replaced_sha1_.empty()) set.Add("NX");
+    self->StoreWithoutScript(std::move(set), done);
   };
-  redis_.Execute(WithValue(eval, value, flags), asio::bind_executor(strand_, std::move(on_reply)));
+  redis_.Execute(std::move(eval), asio::bind_executor(strand_, std::move(on_reply)));
 }
 
 // For a user who may not run scripts. The check and the write are one round trip apart.
@@ -201,19 +194,18 @@ void Claim::Drop(Done done) {
 }
 
 bool IsClaim(std::string_view key) {
-  const std::size_t ending = kComputeClaim.size() + kSlotLetters;
+  const std::size_t ending = kComputeClaim.size() + kLettersOfZero.size();
   if (key.size() < ending) return false;
   const std::string_view claimed = key.substr(0, key.size() - ending);
   const std::string_view kind = key.substr(claimed.size(), kComputeClaim.size());
   return (kind == kComputeClaim || kind == kRefreshClaim) && key == ClaimOf(claimed, kind);
 }
 
-Command RevokeCommand(const CacheState& cache, CacheWrite write, const Keys& keys) {
-  // A user who may remove values has the permission for UNLINK. A user of locks has that for DEL.
-  Command revoke(write == CacheWrite::kRemoval ? "UNLINK" : "DEL");
-  const std::string_view kind = write == CacheWrite::kExpiry ? kRefreshClaim : kComputeClaim;
-  for (const std::string& key : keys.list()) revoke.Add(ClaimOf(cache.KeyOf(key), kind));
-  return revoke;
+void AddRevocation(const CacheState& cache, CacheWrite write, std::string_view key,
+                   Revocation& all) {
+  const bool is_expiry = write == CacheWrite::kExpiry;
+  all.claims.push_back(ClaimOf(cache.KeyOf(key), is_expiry ? kRefreshClaim : kComputeClaim));
+  if (cache.flights && !is_expiry) all.flights.emplace_back(key);
 }
 
 }  // namespace holdfast::detail

@@ -3,11 +3,14 @@
 // A claim is a short-lived key with a random token, next to the key of the value. GetOrCompute sets
 // the claim before it computes, every write deletes the claim first, and the computed value is
 // stored only if the claim still has its token. (Memcached calls this a lease.)
+//
+// If a server refuses that DEL but executes the write, the DEL is repeated afterwards. Until then,
+// the comparison of values protects the write. That is not enough for a removal, whose command
+// therefore never overtakes that for its claim.
 #ifndef HOLDFAST_CACHE_CLAIM_H_
 #define HOLDFAST_CACHE_CLAIM_H_
 
 #include <asio/any_io_executor.hpp>
-#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -69,59 +72,61 @@ class Claim : public std::enable_shared_from_this<Claim> {
   std::optional<bool> was_revoked_;
 };
 
+// Returns the name of the claim of this kind on `key`, which has its prefix. Every computation has
+// the first claim. One that replaces a stale value also has the second. Processes of different
+// versions must agree on these names.
+inline constexpr std::string_view kComputeClaim = ":holdfast-compute:";
+inline constexpr std::string_view kRefreshClaim = ":holdfast-refresh:";
+std::string ClaimOf(std::string_view key, std::string_view kind);
+
 // Whether `key` is a claim, and a pattern for SCAN that matches the end of every claim.
 bool IsClaim(std::string_view key);
 inline constexpr char kClaimPattern[] = "*:holdfast-*";
 
 // What a call does to its keys. kExpiry has no effect on a missing key, and so revokes only the
 // claim to replace a stale value. Otherwise a sliding expiry could keep a key from being stored.
-enum class CacheWrite { kValue, kRemoval, kExpiry };
+enum class CacheWrite { kValue, kExpiry };
 
-// Returns the command that revokes the claims on `keys`, which have no prefix.
-Command RevokeCommand(const CacheState& cache, CacheWrite write, const Keys& keys);
+// Adds what a write to `key`, which has no prefix, revokes. The write succeeds even if the claim
+// cannot be deleted, because Claim::Store also notices a new value.
+void AddRevocation(const CacheState& cache, CacheWrite write, std::string_view key,
+                   Revocation& all);
 
-// Sends RevokeCommand and then `call`, without waiting in between, and completes with the result of
-// `call` when both have ended.
-template <class Result>
-CacheCall<Result> Revoking(const CachePointer& cache, CacheWrite write, const Keys& keys,
-                           CacheCall<Result> call) {
-  struct Both {
-    void End() {
-      if (--missing != 0) return;
-      done(result->ok() && !revoked.ok() ? Result(revoked) : *std::move(result));
-    }
-    Completion<Result> done;
-    std::optional<Result> result;
-    absl::Status revoked;
-    std::atomic<int> missing = 2;
-  };
-  const bool forgets = cache->flights && write != CacheWrite::kExpiry;
-  return [cache, write, revoke = RevokeCommand(*cache, write, keys),
-          forgotten = forgets ? keys : Keys(),
-          call = std::move(call)](Completion<Result> done) mutable {
-    if (cache->flights) cache->flights->Forget(forgotten.list());
-    const auto both = std::make_shared<Both>();
-    both->done = std::move(done);
-    cache->redis.Execute(std::move(revoke), [both, write](const absl::StatusOr<Reply>& reply) {
-      // Claim::Store also notices a new value, but only the claim shows the removal of a missing
-      // key. A user who has no permission for claims must still be able to write.
-      if (write == CacheWrite::kRemoval && !absl::IsPermissionDenied(reply.status())) {
-        both->revoked = reply.status();
-      }
-      both->End();
-    });
-    call([both](Result result) {
-      both->result.emplace(std::move(result));
-      both->End();
-    });
-  };
+inline Revocation RevocationOf(const CacheState& cache, CacheWrite write, std::string_view key) {
+  Revocation revocation;
+  AddRevocation(cache, write, key, revocation);
+  return revocation;
 }
 
-// Removes keys and their claims, and completes with what `read` makes of the reply to UNLINK.
+// Sends `command`, which removes `keys`, behind one that removes their claims. Completes with what
+// `read` makes of its reply.
+template <class Result, class Read>
+CacheCall<Result> Removing(const CachePointer& cache, const Keys& keys, Command command,
+                           Read read) {
+  Revocation revocation;
+  for (const std::string& key : keys.list())
+    AddRevocation(*cache, CacheWrite::kValue, key, revocation);
+  Batch batch;
+  // A user who may remove values has the permission for UNLINK, but perhaps not that for DEL.
+  batch.Add(Command("UNLINK").AddAll(std::exchange(revocation.claims, {})));
+  batch.Add(std::move(command));
+  auto read_both =
+      [read = std::move(read)](const std::vector<absl::StatusOr<Reply>>& replies) -> Result {
+    const absl::Status& revoked = replies.front().status();
+    if (!replies.back().ok()) return replies.back().status();
+    Result result = read(*replies.back());
+    // Only the claim shows the removal of a missing key, so its error counts. But a user who has no
+    // permission for claims must still be able to write.
+    if (result.ok() && !revoked.ok() && !absl::IsPermissionDenied(revoked)) return revoked;
+    return result;
+  };
+  return AskEach<Result>(cache, std::move(batch), std::move(read_both), std::move(revocation));
+}
+
+// The same, with UNLINK as the command.
 template <class Result, class Read>
 CacheCall<Result> Removing(const CachePointer& cache, const Keys& keys, Read read) {
-  return Revoking(cache, CacheWrite::kRemoval, keys,
-                  Ask<Result>(cache, cache->WithKeys("UNLINK", keys), std::move(read)));
+  return Removing<Result>(cache, keys, cache->WithKeys("UNLINK", keys), std::move(read));
 }
 
 }  // namespace holdfast::detail

@@ -57,32 +57,48 @@ bool GoesOnWithout(const absl::Status& status) {
 
 absl::Status CancelledEarly() { return absl::CancelledError("cancelled before the computation"); }
 
-// One call of GetOrCompute, which keeps itself alive until its end. All functions but Start and
-// Cancel run on its strand.
+using Result = absl::StatusOr<std::string>;
+
+struct ComputeArguments {
+  detail::CachePointer cache;
+  std::string key;
+  ComputeOptions options;
+  Cache::Compute compute;
+  absl::Status lock_access;
+  // These are set when the call starts.
+  detail::CacheExpiry expiry = {};
+  detail::LockAttempts attempts = {};
+};
+
+// A call of GetOrCompute that has found no fresh value at once. It keeps itself alive until its
+// end. All functions but Start and Cancel run on its strand.
 class Computation : public std::enable_shared_from_this<Computation> {
  public:
-  using Result = absl::StatusOr<std::string>;
-
-  Computation(detail::CachePointer cache, std::string_view key, ComputeOptions options,
-              Cache::Compute compute, absl::Status lock_access)
-      : cache_(std::move(cache)),
-        key_(key),
-        options_(options),
-        lock_access_(std::move(lock_access)),
+  Computation(ComputeArguments arguments, bool is_cancelled)
+      : cache_(std::move(arguments.cache)),
+        key_(std::move(arguments.key)),
+        options_(arguments.options),
+        lock_access_(std::move(arguments.lock_access)),
         strand_(net::MakeStrand(cache_->redis.get_executor())),
         peek_timer_(strand_),
         claim_timer_(strand_),
         follow_timer_(strand_),
         turn_timer_(strand_),
-        compute_(std::move(compute)) {}
+        compute_(std::move(arguments.compute)),
+        expiry_(arguments.expiry),
+        attempts_(std::move(arguments.attempts)),
+        cancelled_(is_cancelled) {}
   ~Computation() {
     if (listener_) cache_->error_listeners->Remove(*listener_);
   }
 
-  void Start(detail::Completion<Result> done) {
-    asio::dispatch(strand_, [self = shared_from_this(), done = std::move(done)]() mutable {
+  // `found` is the result of the first read, unless that is still to be made.
+  void Start(std::optional<Lookup> found, detail::Completion<Result> done) {
+    asio::dispatch(strand_, [self = shared_from_this(), found = std::move(found),
+                             done = std::move(done)]() mutable {
       self->done_ = std::move(done);
-      self->Begin();
+      if (found) return self->OnLook(*std::move(found));
+      self->Look();
     });
   }
 
@@ -103,18 +119,6 @@ class Computation : public std::enable_shared_from_this<Computation> {
                                [self = shared_from_this(), member, more...](auto&& result) {
                                  ((*self).*member)(std::forward<decltype(result)>(result), more...);
                                });
-  }
-
-  void Begin() {
-    if (!cache_->locks) {
-      return Finish(absl::FailedPreconditionError(
-          "this cache was made without a lock client, which GetOrCompute needs"));
-    }
-    const auto expiry = detail::ExpiryOfComputed(options_, cache_->options.ttl);
-    if (!expiry.ok()) return Finish(expiry.status());
-    expiry_ = *expiry;
-    attempts_ = {options_.wait, tolerates_outage()};
-    Look();
   }
 
   bool tolerates_outage() const { return cache_->options.compute_when_unavailable; }
@@ -529,12 +533,12 @@ class Computation : public std::enable_shared_from_this<Computation> {
   asio::steady_timer turn_timer_;    // Cancelled to wake a caller that waits in line.
   Cache::Compute compute_;
 
-  detail::CacheExpiry expiry_;  // How long the value is stored.
+  const detail::CacheExpiry expiry_;  // How long the value is stored.
   detail::LockAttempts attempts_;
   std::optional<detail::Turns::Place> place_;
   detail::Completion<Result> done_;
   asio::cancellation_signal cancel_;
-  bool cancelled_ = false;
+  bool cancelled_;
   bool acquiring_ = false;
   bool ended_wait_early_ = false;
   bool may_extend_wait_ = options_.wait == kDefaultComputeWait;
@@ -557,17 +561,65 @@ class Computation : public std::enable_shared_from_this<Computation> {
   std::vector<detail::ErrorListeners::Listener> waiting_callers_;  // Those who get this one's.
 };
 
+// The start of a call of GetOrCompute. Most calls are hits, which need no Computation.
+class FirstLook : public std::enable_shared_from_this<FirstLook> {
+ public:
+  explicit FirstLook(ComputeArguments arguments) : arguments_(std::move(arguments)) {}
+
+  void Start(detail::Completion<Result> done) {
+    const detail::CacheState& cache = *arguments_.cache;
+    if (!cache.locks) {
+      return done(absl::FailedPreconditionError(
+          "this cache was made without a lock client, which GetOrCompute needs"));
+    }
+    const auto expiry = detail::ExpiryOfComputed(arguments_.options, cache.options.ttl);
+    if (!expiry.ok()) return done(expiry.status());
+    arguments_.expiry = *expiry;
+    arguments_.attempts = {arguments_.options.wait, cache.options.compute_when_unavailable};
+    // A Computation has the timer that notices an outage during the read.
+    if (cache.options.compute_when_unavailable) return HandOver(std::nullopt, std::move(done));
+    auto on_found = [self = shared_from_this(), done = std::move(done)](Lookup found) mutable {
+      if (found.kind == Lookup::Kind::kFresh) return done(std::move(found.value));
+      if (found.kind == Lookup::Kind::kFailed) return done(found.error);
+      self->HandOver(std::move(found), std::move(done));
+    };
+    detail::ReadEntry(arguments_.cache, arguments_.key, arguments_.options.stale_for,
+                      detail::ReadMode::kPipeline, std::move(on_found));
+  }
+
+  // May be called from any thread.
+  void Cancel() {
+    const detail::MutexLock lock(mutex_);
+    is_cancelled_ = true;
+    if (const auto running = computation_.lock()) running->Cancel();
+  }
+
+ private:
+  void HandOver(std::optional<Lookup> found, detail::Completion<Result> done) {
+    detail::MutexLock lock(mutex_);
+    const auto computation = std::make_shared<Computation>(std::move(arguments_), is_cancelled_);
+    computation_ = computation;
+    lock.unlock();
+    // This object lives as long as the call, to pass on a cancellation.
+    computation->Start(std::move(found), [self = shared_from_this(), done = std::move(done)](
+                                             Result result) mutable { done(std::move(result)); });
+  }
+
+  ComputeArguments arguments_;
+  detail::CheckedMutex mutex_;
+  bool is_cancelled_ ABSL_GUARDED_BY(mutex_) = false;
+  std::weak_ptr<Computation> computation_ ABSL_GUARDED_BY(mutex_);
+};
+
 }  // namespace
 
 std::pair<Cache::Call<std::string>, std::function<void()>> Cache::MakeGetOrCompute(
     std::string_view key, const ComputeOptions& options, Compute compute,
     absl::Status lock_access) const {
-  const auto computation = std::make_shared<Computation>(state_, key, options, std::move(compute),
-                                                         std::move(lock_access));
-  return {[computation](detail::Completion<absl::StatusOr<std::string>> done) {
-            computation->Start(std::move(done));
-          },
-          [weak = std::weak_ptr(computation)] {
+  const auto call = std::make_shared<FirstLook>(ComputeArguments{
+      state_, std::string(key), options, std::move(compute), std::move(lock_access)});
+  return {[call](detail::Completion<Result> done) { call->Start(std::move(done)); },
+          [weak = std::weak_ptr(call)] {
             if (const auto running = weak.lock()) running->Cancel();
           }};
 }

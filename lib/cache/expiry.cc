@@ -35,12 +35,6 @@ absl::Status TooLong(const char* name) {
 
 }  // namespace
 
-void CacheExpiry::AddTo(Command& set) const {
-  if (kind == Kind::kAfter) set.Add("PX", ms);
-  if (kind == Kind::kAt) set.Add("PXAT", ms);
-  if (kind == Kind::kKeep) set.Add("KEEPTTL");
-}
-
 absl::Status CheckCacheOptions(const CacheOptions& options) {
   if (options.ttl < milliseconds(0)) return core::InvalidArgument("ttl of the cache is negative");
   if (options.ttl > kLongestTtl && options.ttl != kNoExpiry) return TooLong("ttl of the cache");

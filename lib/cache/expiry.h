@@ -20,8 +20,19 @@ struct CacheExpiry {
 
   bool past() const { return kind == Kind::kPast; }
 
-  // Adds the options of SET.
-  void AddTo(Command& set) const;
+  // Adds `words`, and then the options of SET. One step, so that a large value is copied once.
+  template <class... Words>
+  void AddTo(Command& set, const Words&... words) const {
+    if (kind == Kind::kAfter) {
+      set.Add(words..., "PX", ms);
+    } else if (kind == Kind::kAt) {
+      set.Add(words..., "PXAT", ms);
+    } else if (kind == Kind::kKeep) {
+      set.Add(words..., "KEEPTTL");
+    } else {
+      set.Add(words...);
+    }
+  }
 };
 
 absl::Status CheckCacheOptions(const CacheOptions& options);

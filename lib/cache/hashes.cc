@@ -39,6 +39,7 @@ std::string FieldOf(std::string_view key, std::string_view field) {
 
 absl::StatusOr<Fields> DecodeFields(const CacheState& cache, std::string_view key,
                                     const Reply& reply) {
+  if (!cache.options.codec.decode) return reply.As<Fields>();
   ASSIGN_OR_RETURN(auto stored, reply.As<std::map<std::string, Reply>>());
   Fields fields;
   for (const auto& [field, element] : stored) {
@@ -73,8 +74,8 @@ Cache::Call<std::int64_t> Cache::MakeSetFields(std::string_view key, const Entri
     if (!encoded.ok()) return detail::Answered<Result>(encoded.status());
     set.Add(field, *encoded);
   }
-  return detail::Revoking(state_, CacheWrite::kValue, key,
-                          detail::AskFor<std::int64_t>(state_, std::move(set)));
+  return detail::AskFor<std::int64_t>(state_, std::move(set),
+                                      detail::RevocationOf(*state_, CacheWrite::kValue, key));
 }
 
 Cache::Call<Value> Cache::MakeGetField(std::string_view key, std::string_view field) const {
@@ -93,15 +94,15 @@ Cache::Call<Fields> Cache::MakeGetAll(std::string_view key) const {
     return DecodeFields(*cache, key, *replies.front());
   };
   return detail::AskEach<Result>(state_, Batch().Add({"HGETALL", state_->KeyOf(key)}),
-                                 std::move(decode), kMostFields);
+                                 std::move(decode), /*revocation=*/{}, kMostFields);
 }
 
 Cache::Call<std::int64_t> Cache::MakeRemoveFields(std::string_view key, const Keys& fields) const {
   if (fields.list().empty()) return detail::Answered<absl::StatusOr<std::int64_t>>(0);
   Command remove("HDEL", state_->KeyOf(key));
   remove.AddAll(fields.list());
-  return detail::Revoking(state_, CacheWrite::kValue, key,
-                          detail::AskFor<std::int64_t>(state_, std::move(remove)));
+  return detail::AskFor<std::int64_t>(state_, std::move(remove),
+                                      detail::RevocationOf(*state_, CacheWrite::kValue, key));
 }
 
 }  // namespace holdfast

@@ -34,8 +34,12 @@ absl::StatusOr<std::vector<bool>> ReadEach(const std::vector<absl::StatusOr<Repl
 detail::CacheCall<absl::StatusOr<bool>> ChangeExpiry(const detail::CachePointer& cache,
                                                      std::string_view key, Command command,
                                                      bool removes) {
-  const auto write = removes ? detail::CacheWrite::kRemoval : detail::CacheWrite::kExpiry;
-  return detail::Revoking(cache, write, key, detail::AskFor<bool>(cache, std::move(command)));
+  if (removes) {
+    return detail::Removing<absl::StatusOr<bool>>(
+        cache, key, std::move(command), [](const Reply& reply) { return reply.As<bool>(); });
+  }
+  return detail::AskFor<bool>(cache, std::move(command),
+                              detail::RevocationOf(*cache, detail::CacheWrite::kExpiry, key));
 }
 
 }  // namespace

@@ -33,46 +33,49 @@ Lookup DecodedLookup(const CacheState& cache, const std::string& key, const Repl
   return {Lookup::Kind::kStale, **std::move(value), std::string(reply.text())};
 }
 
-Lookup LookupOf(const CacheState& cache, const std::string& key, std::chrono::milliseconds,
-                const Reply& reply) {
-  return DecodedLookup(cache, key, reply, true);
-}
-
-Lookup LookupOf(const CacheState& cache, const std::string& key,
-                std::chrono::milliseconds stale_for, const std::vector<Reply>& replies) {
-  const Reply ttl = replies.size() == 2 ? replies.front() : Reply();
-  if (!ttl.is_integer()) return FailedLookup(cache, absl::InternalError("PTTL: no number"));
-  const bool expires = ttl.integer() >= 0;
-  return DecodedLookup(cache, key, replies.back(), !expires || ttl.integer() > stale_for.count());
-}
-
-absl::StatusOr<std::vector<Reply>> AllOrError(std::vector<absl::StatusOr<Reply>> results) {
-  std::vector<Reply> replies;
-  for (absl::StatusOr<Reply>& result : results) {
-    if (!result.ok()) return result.status();
-    replies.push_back(*std::move(result));
-  }
-  return replies;
-}
-
-// Returns the handler for a read whose result is a T.
-template <class T>
-auto LookupHandler(const CachePointer& cache, const std::string& key,
-                   std::chrono::milliseconds stale_for, const asio::any_io_executor& strand,
-                   const std::function<void(Lookup)>& done) {
-  const auto reply = std::make_shared<absl::StatusOr<T>>();
-  auto ended = UnlessAway(cache, strand, [=](bool answered) {
-    if (!answered) return done({.kind = Lookup::Kind::kAway});
-    done(reply->ok() ? LookupOf(*cache, key, stale_for, **reply)
-                     : FailedLookup(*cache, reply->status()));
-  });
-  return [reply, ended = std::move(ended)](absl::StatusOr<T> result) {
-    *reply = std::move(result);
-    ended();
-  };
+// `ttl` is the reply to PTTL.
+Lookup AgedLookup(const CacheState& cache, const std::string& key,
+                  std::chrono::milliseconds stale_for, const absl::StatusOr<Reply>& ttl,
+                  const absl::StatusOr<Reply>& value) {
+  if (!ttl.ok()) return FailedLookup(cache, ttl.status());
+  if (!value.ok()) return FailedLookup(cache, value.status());
+  if (!ttl->is_integer()) return FailedLookup(cache, absl::InternalError("PTTL: no number"));
+  const bool expires = ttl->integer() >= 0;
+  return DecodedLookup(cache, key, *value, !expires || ttl->integer() > stale_for.count());
 }
 
 }  // namespace
+
+void ReadEntry(const CachePointer& cache, const std::string& key,
+               std::chrono::milliseconds stale_for, ReadMode mode, Completion<Lookup> done) {
+  const net::CallScope scope;  // No later command depends on a lookup.
+  const std::string full_key = cache->KeyOf(key);
+  if (stale_for.count() == 0) {
+    auto on_reply = [cache, key,
+                     done = std::move(done)](const absl::StatusOr<Reply>& reply) mutable {
+      if (!reply.ok()) return done(FailedLookup(*cache, reply.status()));
+      done(DecodedLookup(*cache, key, *reply, /*fresh=*/true));
+    };
+    return Execute(cache->redis, {"GET", full_key}, std::move(on_reply));
+  }
+  // The expiry comes first, so that an old value never gets the expiry of its replacement.
+  Batch batch = Batch().Add({"PTTL", full_key}).Add({"GET", full_key});
+  if (mode == ReadMode::kPipeline) {
+    auto on_replies = [cache, key, stale_for, done = std::move(done)](
+                          const std::vector<absl::StatusOr<Reply>>& replies) mutable {
+      done(AgedLookup(*cache, key, stale_for, replies.front(), replies.back()));
+    };
+    return Pipeline(cache->redis, std::move(batch), std::move(on_replies));
+  }
+  auto on_executed = [cache, key, stale_for, done = std::move(done)](
+                         const absl::StatusOr<std::vector<Reply>>& replies) mutable {
+    if (!replies.ok()) return done(FailedLookup(*cache, replies.status()));
+    if (replies->size() != 2)
+      return done(FailedLookup(*cache, absl::InternalError("EXEC: replies are missing")));
+    done(AgedLookup(*cache, key, stale_for, replies->front(), replies->back()));
+  };
+  cache->redis.Transaction(std::move(batch), std::move(on_executed));
+}
 
 void LookUp(const CachePointer& cache, const std::string& key, std::chrono::milliseconds stale_for,
             ReadMode mode, const asio::any_io_executor& strand,
@@ -80,22 +83,14 @@ void LookUp(const CachePointer& cache, const std::string& key, std::chrono::mill
   if (SkipsServer(*cache)) {
     return asio::post(strand, [done] { done({.kind = Lookup::Kind::kAway}); });
   }
-  const net::CallScope scope;  // No later command depends on a lookup.
-  const std::string full_key = cache->KeyOf(key);
-  if (stale_for.count() == 0) {
-    return cache->redis.Execute({"GET", full_key},
-                                LookupHandler<Reply>(cache, key, stale_for, strand, done));
-  }
-  // The expiry comes first, so that an old value never gets the expiry of its replacement.
-  Batch batch = Batch().Add({"PTTL", full_key}).Add({"GET", full_key});
-  auto handler = LookupHandler<std::vector<Reply>>(cache, key, stale_for, strand, done);
-  if (mode == ReadMode::kTransaction) {
-    return cache->redis.Transaction(std::move(batch), std::move(handler));
-  }
-  cache->redis.Pipeline(std::move(batch),
-                        [handler = std::move(handler)](std::vector<absl::StatusOr<Reply>> results) {
-                          handler(AllOrError(std::move(results)));
-                        });
+  const auto found = std::make_shared<Lookup>();
+  auto ended = UnlessAway(cache, strand, [found, done](bool answered) {
+    done(answered ? std::move(*found) : Lookup{.kind = Lookup::Kind::kAway});
+  });
+  ReadEntry(cache, key, stale_for, mode, [found, ended = std::move(ended)](Lookup result) {
+    *found = std::move(result);
+    ended();
+  });
 }
 
 }  // namespace holdfast::detail

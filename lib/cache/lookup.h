@@ -43,7 +43,13 @@ struct Lookup {
 // that is written during the read may be mistaken for a stale one.
 enum class ReadMode { kPipeline, kTransaction };
 
-// Must be called on `strand`, and calls `done` there, never inside this call.
+// Calls `done` on any thread of the Redis client, and inside this call only in a forked child. It
+// waits for the reply even if the server is known to be away.
+void ReadEntry(const CachePointer& cache, const std::string& key,
+               std::chrono::milliseconds stale_for, ReadMode mode, Completion<Lookup> done);
+
+// The same, but gives up during an outage if the cache's options say so. Must be called on
+// `strand`, and calls `done` there, never inside this call.
 void LookUp(const CachePointer& cache, const std::string& key, std::chrono::milliseconds stale_for,
             ReadMode mode, const asio::any_io_executor& strand,
             const std::function<void(Lookup)>& done);

@@ -85,13 +85,6 @@ void CacheState::LogHiddenError(std::string_view key, const absl::Status& error,
   if (locks) ClientAccess::StateOf(*locks).Warn("cache", std::move(warning));
 }
 
-Command WithValue(const Command& head, std::string_view value, const Command& tail) {
-  std::vector<std::string_view> words = head.words();
-  words.push_back(value);
-  for (const std::string_view word : tail.words()) words.push_back(word);
-  return Command(std::span<const std::string_view>(words));
-}
-
 absl::Status ThrownError(const std::exception_ptr& thrown) {
   absl::Status error = absl::CancelledError(DescribeThrown("the computation", thrown));
   error.SetPayload(kThrownPayload, absl::Cord());
@@ -129,7 +122,7 @@ void Flights::End(const std::shared_ptr<Flight>& flight,
 }
 
 void Flights::Forget(const std::vector<std::string>& keys) {
-  if (fork_generation_ != net::ForkGeneration()) return;
+  if (keys.empty() || fork_generation_ != net::ForkGeneration()) return;
   const MutexLock lock(mutex_);
   for (const std::string& key : keys) flights_.erase(key);
 }

@@ -14,6 +14,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/text.h"
 #include "base/time.h"
 #include "cache/error_listeners.h"
 #include "cache/turns.h"
@@ -26,6 +28,7 @@
 #include "holdfast/redis.h"
 #include "holdfast/reply.h"
 #include "net/clock.h"
+#include "redis/call.h"
 #include "redis/state.h"
 
 namespace holdfast::detail {
@@ -67,6 +70,12 @@ class Flights {
   std::map<std::string, std::weak_ptr<Flight>> flights_ ABSL_GUARDED_BY(mutex_);
 };
 
+// What a write does to the computations of its keys. See claim.h.
+struct Revocation {
+  wire::KeyList claims = {};
+  std::vector<std::string> flights = {};  // The keys, if the cache has flights.
+};
+
 // Shared by all copies of a cache.
 struct CacheState {
   const Redis redis;
@@ -80,7 +89,15 @@ struct CacheState {
 
   const RedisOptions& redis_options() const;
 
-  std::string KeyOf(std::string_view key) const { return options.prefix + std::string(key); }
+  std::string KeyOf(std::string_view key) const {
+    return absl::StrCat(options.prefix, core::ToAbsl(key));
+  }
+
+  // Called when a write starts. Returns the claims, which the write has to delete first.
+  wire::KeyList Revoke(Revocation revocation) const {
+    if (flights) flights->Forget(revocation.flights);
+    return std::move(revocation.claims);
+  }
 
   // Returns the command `name` with these keys.
   Command WithKeys(std::string_view name, const Keys& keys) const;
@@ -101,10 +118,6 @@ struct CacheState {
 
 using CachePointer = std::shared_ptr<const CacheState>;
 
-// Returns the command `head`, `value`, `tail`. It copies the value once, whereas Command::Add would
-// copy it twice, and again whenever the command grows.
-Command WithValue(const Command& head, std::string_view value, const Command& tail);
-
 // Completes with a result that is known before any command is sent.
 template <class Result>
 CacheCall<Result> Answered(Result result) {
@@ -113,35 +126,42 @@ CacheCall<Result> Answered(Result result) {
 
 // Sends one command, and completes with what `read` makes of the reply.
 template <class Result, class Read>
-CacheCall<Result> Ask(CachePointer cache, Command command, Read read) {
-  return [cache = std::move(cache), command = std::move(command),
-          read = std::move(read)](Completion<Result> done) mutable {
-    cache->redis.Execute(std::move(command), [read = std::move(read), done = std::move(done)](
-                                                 absl::StatusOr<Reply> reply) mutable {
+CacheCall<Result> Ask(CachePointer cache, Command command, Read read, Revocation revocation = {}) {
+  return [cache = std::move(cache), command = std::move(command), read = std::move(read),
+          revocation = std::move(revocation)](Completion<Result> done) mutable {
+    auto on_reply = [read = std::move(read),
+                     done = std::move(done)](const absl::StatusOr<Reply>& reply) mutable {
       if (!reply.ok()) return done(reply.status());
       done(read(*reply));
-    });
+    };
+    Execute(cache->redis, std::move(command), std::move(on_reply),
+            cache->Revoke(std::move(revocation)));
   };
 }
 
 // Sends one command, and completes with its reply as a T.
 template <class T>
-CacheCall<absl::StatusOr<T>> AskFor(CachePointer cache, Command command) {
-  return Ask<absl::StatusOr<T>>(std::move(cache), std::move(command),
-                                [](const Reply& reply) { return reply.As<T>(); });
+CacheCall<absl::StatusOr<T>> AskFor(CachePointer cache, Command command,
+                                    Revocation revocation = {}) {
+  return Ask<absl::StatusOr<T>>(
+      std::move(cache), std::move(command), [](const Reply& reply) { return reply.As<T>(); },
+      std::move(revocation));
 }
 
-// Sends several commands, and completes with what `read` makes of all replies. Each reply has room
-// for so many `values` of the largest size that the cache stores.
+// Sends several commands, and completes with what `read` makes of all replies. `revocation` has no
+// claim, or one for each command. Each reply has room for so many `values` of the largest size that
+// the cache stores.
 template <class Result, class Read>
-CacheCall<Result> AskEach(CachePointer cache, Batch batch, Read read, std::size_t values = 1) {
-  return [cache = std::move(cache), batch = std::move(batch), values,
-          read = std::move(read)](Completion<Result> done) mutable {
-    RedisHandle::ReadValues(cache->redis, std::move(batch), values,
-                            [read = std::move(read), done = std::move(done)](
-                                std::vector<absl::StatusOr<Reply>> replies) mutable {
-                              done(read(std::move(replies)));
-                            });
+CacheCall<Result> AskEach(CachePointer cache, Batch batch, Read read, Revocation revocation = {},
+                          std::size_t values = 1) {
+  return [cache = std::move(cache), batch = std::move(batch), read = std::move(read),
+          revocation = std::move(revocation), values](Completion<Result> done) mutable {
+    auto on_replies = [read = std::move(read), done = std::move(done)](
+                          const std::vector<absl::StatusOr<Reply>>& replies) mutable {
+      done(read(replies));
+    };
+    Pipeline(cache->redis, std::move(batch), std::move(on_replies),
+             cache->Revoke(std::move(revocation)), values);
   };
 }
 

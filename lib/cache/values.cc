@@ -44,12 +44,12 @@ absl::StatusOr<Values> DecodeAll(const CacheState& cache, const std::vector<std:
 }
 
 absl::StatusOr<Command> SetCommand(const CacheState& cache, std::string_view key,
-                                   std::string_view value, const CacheExpiry& expiry,
-                                   Arguments flags = {}) {
+                                   std::string_view value, const CacheExpiry& expiry) {
   std::string buffer;
   ASSIGN_OR_RETURN(const std::string_view encoded, cache.Encode(key, value, buffer));
-  expiry.AddTo(flags);
-  return detail::WithValue({"SET", cache.KeyOf(key)}, encoded, flags);
+  Command set;
+  expiry.AddTo(set, "SET", cache.KeyOf(key), encoded);
+  return set;
 }
 
 Keys KeysOf(const Entries& entries) {
@@ -94,7 +94,7 @@ Cache::Call<Values> Cache::MakeGetMany(const Keys& keys) const {
     return DecodeAll(*cache, keys.list(), replies);
   };
   return detail::AskEach<absl::StatusOr<Values>>(state_, std::move(reads), std::move(decode),
-                                                 most_keys);
+                                                 /*revocation=*/{}, most_keys);
 }
 
 Cache::Call<bool> Cache::MakeSet(std::string_view key, std::string_view value,
@@ -109,13 +109,12 @@ Cache::Call<bool> Cache::MakeSet(std::string_view key, std::string_view value,
     // There is nothing to remove, but the command shows whether the server answers.
     return detail::Ask<Result>(state_, {"EXISTS", state_->KeyOf(key)}, not_stored);
   }
-  Arguments flags;
-  if (options.only_if_absent) flags.Add("NX");
-  if (options.only_if_present) flags.Add("XX");
-  auto set = SetCommand(*state_, key, value, *expiry, std::move(flags));
+  auto set = SetCommand(*state_, key, value, *expiry);
   if (!set.ok()) return detail::Answered<Result>(set.status());
-  return detail::Revoking(state_, CacheWrite::kValue, key,
-                          detail::AskFor<bool>(state_, *std::move(set)));
+  if (options.only_if_absent) set->Add("NX");
+  if (options.only_if_present) set->Add("XX");
+  return detail::AskFor<bool>(state_, *std::move(set),
+                              detail::RevocationOf(*state_, CacheWrite::kValue, key));
 }
 
 Cache::StatusCall Cache::MakeSetMany(const Entries& entries, const SetManyOptions& options) const {
@@ -123,8 +122,12 @@ Cache::StatusCall Cache::MakeSetMany(const Entries& entries, const SetManyOption
   if (!expiry.ok()) return detail::Answered(expiry.status());
   if (entries.list().empty()) return detail::Answered(absl::OkStatus());
   const auto ok = [](const Reply&) { return absl::OkStatus(); };
-  const Keys keys = KeysOf(entries);
-  if (expiry->past()) return detail::Removing<absl::Status>(state_, keys, ok);
+  if (expiry->past()) return detail::Removing<absl::Status>(state_, KeysOf(entries), ok);
+  detail::Revocation revocation;
+  revocation.claims.reserve(entries.list().size());
+  for (const auto& [key, value] : entries.list()) {
+    detail::AddRevocation(*state_, CacheWrite::kValue, key, revocation);
+  }
   if (expiry->kind == CacheExpiry::Kind::kNone) {
     Command mset("MSET");
     std::string buffer;
@@ -133,8 +136,7 @@ Cache::StatusCall Cache::MakeSetMany(const Entries& entries, const SetManyOption
       if (!encoded.ok()) return detail::Answered(encoded.status());
       mset.Add(state_->KeyOf(key), *encoded);
     }
-    return detail::Revoking(state_, CacheWrite::kValue, keys,
-                            detail::Ask<absl::Status>(state_, std::move(mset), ok));
+    return detail::Ask<absl::Status>(state_, std::move(mset), ok, std::move(revocation));
   }
   Batch batch;
   for (const auto& [key, value] : entries.list()) {
@@ -142,11 +144,11 @@ Cache::StatusCall Cache::MakeSetMany(const Entries& entries, const SetManyOption
     if (!set.ok()) return detail::Answered(set.status());
     batch.Add(*std::move(set));
   }
-  const auto first_error = [keys](const std::vector<absl::StatusOr<Reply>>& replies) {
+  auto first_error = [keys = KeysOf(entries)](const std::vector<absl::StatusOr<Reply>>& replies) {
     return FirstError(keys.list(), replies);
   };
-  return detail::Revoking(state_, CacheWrite::kValue, keys,
-                          detail::AskEach<absl::Status>(state_, std::move(batch), first_error));
+  return detail::AskEach<absl::Status>(state_, std::move(batch), std::move(first_error),
+                                       std::move(revocation));
 }
 
 Cache::Call<std::int64_t> Cache::MakeIncrement(std::string_view key,
@@ -159,25 +161,26 @@ Cache::Call<std::int64_t> Cache::MakeIncrement(std::string_view key,
   }
   const std::string full = state_->KeyOf(key);
   Command add("INCRBY", full, options.by);
+  detail::Revocation revocation = detail::RevocationOf(*state_, CacheWrite::kValue, key);
   if (expiry->kind == CacheExpiry::Kind::kNone) {
-    return detail::Revoking(state_, CacheWrite::kValue, key,
-                            detail::AskFor<std::int64_t>(state_, std::move(add)));
+    return detail::AskFor<std::int64_t>(state_, std::move(add), std::move(revocation));
   }
   // The SET does nothing to an existing counter, so that it keeps its expiry.
-  Command create("SET", full, 0);
-  expiry->AddTo(create);
+  Command create;
+  expiry->AddTo(create, "SET", full, 0);
   Batch batch;
   batch.Add(std::move(create.Add("NX"))).Add(std::move(add));
-  auto count = [cache = state_, batch = std::move(batch)](detail::Completion<Result> done) mutable {
-    cache->redis.Transaction(
-        std::move(batch),
+  return [cache = state_, batch = std::move(batch),
+          revocation = std::move(revocation)](detail::Completion<Result> done) mutable {
+    auto on_replies =
         [done = std::move(done)](const absl::StatusOr<std::vector<Reply>>& replies) mutable {
           if (!replies.ok()) return done(replies.status());
           done(replies->size() == 2 ? replies->back().As<std::int64_t>()
                                     : absl::InternalError("EXEC: replies are missing"));
-        });
+        };
+    detail::Transaction(cache->redis, std::move(batch), std::move(on_replies),
+                        cache->Revoke(std::move(revocation)));
   };
-  return detail::Revoking<Result>(state_, CacheWrite::kValue, key, std::move(count));
 }
 
 }  // namespace holdfast

@@ -62,6 +62,7 @@ absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
   } else {
     return nullptr;
   }
+  if (!options.busy_poll) redis_options.busy_poll = false;
   ASSIGN_OR_RETURN(auto state,
                    detail::RedisState::Make(executor, std::move(redis_options), std::move(logins),
                                             std::move(shortcut), options.cluster_hints));

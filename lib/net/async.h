@@ -74,11 +74,10 @@ inline bool IsStopped(const asio::any_io_executor& executor) {
   return io != nullptr && asio::query(*io, asio::execution::context).stopped();
 }
 
-// Whether the caller runs on the strand.
-inline bool IsOnStrand(const asio::any_io_executor& strand) {
-  if (const auto* on_io = TargetOf<IoStrand>(strand)) return on_io->running_in_this_thread();
-  const auto* on_any = TargetOf<AnyStrand>(strand);
-  return on_any != nullptr && on_any->running_in_this_thread();
+// Whether `executor` belongs to an io_context, and the caller is one of its handlers.
+inline bool IsInLoopOf(const asio::any_io_executor& executor) {
+  const auto* io = TargetOf<asio::io_context::executor_type>(executor);
+  return io != nullptr && io->running_in_this_thread();
 }
 
 // Returns a handler that calls `member` on `strand`, if the object still exists. An object that

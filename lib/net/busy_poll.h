@@ -3,10 +3,13 @@
 #ifndef HOLDFAST_NET_BUSY_POLL_H_
 #define HOLDFAST_NET_BUSY_POLL_H_
 
+#include <sched.h>
+
 #include <algorithm>
 #include <chrono>
 
 #include "base/time.h"
+#include "net/clock.h"
 
 namespace holdfast::net {
 
@@ -49,6 +52,30 @@ class NoBusyPolling {
 
   core::TimePoint skipped_until_ = core::kLongAgo;
 };
+
+struct Polled {
+  bool ready = false;
+  // The start and end of the last yield. A long yield is always the last, because the time is up.
+  core::TimePoint yielded;
+  core::TimePoint resumed;
+};
+
+// Calls `ready()` until it returns true, or until `end`. Yields the processor between the calls.
+template <class Ready>
+Polled PollUntil(core::TimePoint end, const Ready& ready) {
+  Polled polled;
+  if (end == core::kLongAgo) return polled;
+  polled.resumed = Now();
+  polled.yielded = polled.resumed;
+  while (polled.resumed < end) {
+    polled.ready = ready();
+    if (polled.ready) break;
+    sched_yield();
+    polled.yielded = polled.resumed;
+    polled.resumed = Now();
+  }
+  return polled;
+}
 
 // The history of one kind of wait. Polling pays while such waits are short and frequent, and a
 // thread that yields its processor soon gets it back. Not thread-safe.

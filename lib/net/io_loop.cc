@@ -1,7 +1,5 @@
 #include "net/io_loop.h"
 
-#include <sched.h>
-
 #include <algorithm>
 #include <asio/post.hpp>
 #include <chrono>
@@ -21,6 +19,13 @@ constexpr std::chrono::milliseconds kPause{1};
 constexpr std::chrono::milliseconds kLongestHold{1};
 // Two callers are usually the last and the next holder of one lock, which must not wait.
 constexpr int kLeastBatch = 3;
+// With a longer round trip, holding calls back loses more than their sharing gains.
+constexpr std::chrono::microseconds kNearRoundTrip{300};
+
+// After two calls have overlapped, so many must follow each other before the next direct wait.
+constexpr int kCallsUntilAlone = 16;
+// A visitor with less time makes no direct wait, which can end a tick of the kernel late.
+constexpr std::chrono::milliseconds kLeastPatience{4};
 
 // How long a caller polls for its result. That takes a round trip, and often waits for the call
 // before.
@@ -32,37 +37,6 @@ constexpr std::chrono::microseconds kPollWindowForNextCall{150};
 constexpr int kMostHandlersInTurn = 1'000;
 
 constexpr IoLoop::Clock::time_point kNoDeadline = IoLoop::Clock::time_point::max();
-
-struct Polled {
-  bool ready = false;
-  // The start and end of the last yield. A long yield is always the last, because the time is up.
-  core::TimePoint yielded;
-  core::TimePoint resumed;
-};
-
-// Calls `ready()` until it returns true, or until `end`. Yields the processor between the calls.
-template <class Ready>
-Polled PollUntil(core::TimePoint end, const Ready& ready) {
-  Polled polled;
-  polled.resumed = net::Now();
-  polled.yielded = polled.resumed;
-  while (polled.resumed < end) {
-    polled.ready = ready();
-    if (polled.ready) break;
-    sched_yield();
-    polled.yielded = polled.resumed;
-    polled.resumed = net::Now();
-  }
-  return polled;
-}
-
-// Returns false at the deadline. A signal handler does not end the sleep.
-bool SleepUntilWoken(net::Wakeup& wake_up, IoLoop::Clock::time_point deadline) {
-  while (true) {
-    const net::Wakeup::Result result = wake_up.AwaitUntil(deadline);
-    if (result != net::Wakeup::Result::kInterrupted) return result == net::Wakeup::Result::kWoken;
-  }
-}
 
 }  // namespace
 
@@ -156,22 +130,25 @@ void IoLoop::DriveOrWait(Call& call, Kind kind, Clock::time_point deadline, Mute
 // Returns false if the call has no answer at the deadline.
 bool IoLoop::AwaitWakeUp(Call& call, net::BusyPoll& history, Clock::time_point deadline) {
   call.waits_ = true;
+  call.place_ = sleepers_.Enter();
   ++waiting_callers_;
+  const int callers = waiting_callers_ + waking_callers_;
+  if (callers > 1 || driver_ == Driver::kCaller) calls_until_alone_ = kCallsUntilAlone;
   const core::TimePoint start = net::Now();
   // Fewer callers are never held back, and share their requests only if they sleep.
-  const core::TimePoint end =
-      waiting_callers_ + waking_callers_ >= kLeastBatch ? history.PollUntil(start) : start;
+  const core::TimePoint end = callers >= kLeastBatch ? history.PollUntil(start) : core::kLongAgo;
   call.polls_ = start < end;
   mutex_.unlock();
-  const Polled polled = PollUntil(end, [&call] { return call.wake_up_.TryConsume(); });
-  const bool was_woken = polled.ready || SleepUntilWoken(call.wake_up_, deadline);
+  const net::Polled polled = net::PollUntil(end, [&call] { return call.place_.is_woken(); });
+  const bool was_woken = polled.ready || call.place_.SleepUntil(deadline);
   mutex_.lock();
   if (!was_woken && call.answered_) {
     // The driver has the call in its lists, and is about to wake it.
     mutex_.unlock();
-    SleepUntilWoken(call.wake_up_, kNoDeadline);
+    call.place_.SleepUntil(kNoDeadline);
     mutex_.lock();
   }
+  net::Sleepers::Leave(call.place_);
   history.OnYield(polled.yielded, polled.resumed);
   history.OnWait(start, net::Now());
   return call.answered_;
@@ -208,7 +185,7 @@ void IoLoop::StartQueued() {
     starting_.swap(queued_releases_);
     for (Start& start : queued_others_) starting_.push_back(std::move(start));
     queued_others_.clear();
-    is_caller_alone = driver_ == Driver::kCaller && waiting_callers_ == 0 && waking_callers_ == 0;
+    is_caller_alone = calls_until_alone_ == 0 && waking_callers_ == 0 && !MustThreadStay();
   }
   if (woken_at_ != core::kNever) {
     // Callers may work for any time, which says nothing about the host.
@@ -219,11 +196,14 @@ void IoLoop::StartQueued() {
     for (Start& start : starting_) start();
     starting_.clear();
   };
-  if (is_caller_alone) {
-    net::PollSet::StartAndFlush(start_all);
-  } else {
-    start_all();
-  }
+  const auto is_wait_over = [this] {
+    return patient_call_->answered_ || calls_until_alone_ > 0 || forked();
+  };
+  const std::shared_ptr<net::PollSet> set =
+      is_caller_alone && patient_call_ != nullptr
+          ? net::PollSet::StartAndAwait(start_all, is_wait_over)
+          : net::PollSet::StartAndFlush(start_all);
+  if (set != nullptr) is_server_near_ = set->round_trip() < kNearRoundTrip;
 }
 
 void IoLoop::WakeAnswered() {
@@ -240,24 +220,24 @@ void IoLoop::WakeAnswered() {
     // A caller that is still missing from an earlier wake-up must not delay every later call.
     const Clock::time_point now = Clock::now();
     if (waking_callers_ == 0) held_until_ = now + kLongestHold;
-    to_wake_.swap(answered_calls_);
-    const int count = static_cast<int>(to_wake_.size());
+    const int count = static_cast<int>(answered_calls_.size());
     waiting_callers_ -= count;
     waking_callers_ += count;
     thread_may_leave_ = waking_callers_ == 1 && !MustThreadStay();
-    holds_back_ = waking_callers_ >= kLeastBatch && now < held_until_;
+    holds_back_ = is_server_near_ && waking_callers_ >= kLeastBatch && now < held_until_;
     if (!holds_back_) PostQueued();
-    callers_poll = std::ranges::any_of(to_wake_, &Call::polls_);
+    callers_poll = std::ranges::any_of(answered_calls_, &Call::polls_);
+    for (const Call* const call : answered_calls_) to_wake_.Add(call->place_);
+    answered_calls_.clear();
   }
-  for (Call* const call : to_wake_) call->wake_up_.Signal();
-  to_wake_.clear();
+  to_wake_.Wake();
   woken_at_ = callers_poll ? net::Now() : core::kNever;
 }
 
 std::size_t IoLoop::RunOne(Clock::time_point deadline) {
   if (woken_at_ != core::kNever) {
-    const Polled polled =
-        PollUntil(caller_waits_.PollUntil(woken_at_), [this] { return io_.poll_one() > 0; });
+    const net::Polled polled =
+        net::PollUntil(caller_waits_.PollUntil(woken_at_), [this] { return io_.poll_one() > 0; });
     caller_waits_.OnYield(polled.yielded, polled.resumed);
     if (polled.ready) return 1;
   }
@@ -282,10 +262,13 @@ void IoLoop::DriveAsCaller(Call& call, Clock::time_point deadline,
                            MutexLock& lock) ABSL_NO_THREAD_SAFETY_ANALYSIS {
   StartDriving();
   lock.unlock();
+  const bool is_patient = deadline == kNoDeadline || deadline > Clock::now() + kLeastPatience;
+  patient_call_ = is_patient ? &call : nullptr;
   while (!call.answered_ && !forked()) {
     const bool has_run_handler = RunOne(deadline) > 0;
     if (!has_run_handler && deadline != kNoDeadline) break;
   }
+  patient_call_ = nullptr;
   if (forked()) return;  // Another thread may have held the mutex.
   lock.lock();
   StopDriving();
@@ -294,6 +277,7 @@ void IoLoop::DriveAsCaller(Call& call, Clock::time_point deadline,
 void IoLoop::StartDriving() {
   driver_ = Driver::kCaller;
   ++calls_driven_;
+  if (calls_until_alone_ > 0) --calls_until_alone_;
 }
 
 void IoLoop::StopDriving() {

@@ -15,7 +15,7 @@
 #include "holdfast/detail/checked_mutex.h"
 #include "net/busy_poll.h"
 #include "net/clock.h"
-#include "net/wakeup.h"
+#include "net/sleepers.h"
 
 namespace holdfast::detail {
 
@@ -28,8 +28,12 @@ namespace holdfast::detail {
 // a moment without calls. Until then, work that no caller waits for needs a RequestTurn().
 //
 // Callers that are woken together usually make their next calls together. So new calls are held
-// back until these callers run again, and then share their writes and scripts. A caller that drives
-// and is alone has nobody to share with, so one handler starts its calls and sends their requests.
+// back until these callers run again, and then share their writes and scripts. That applies only to
+// nearby servers: over a network, the client, the network and the server would take turns.
+//
+// A caller that drives and has long been alone waits for its reply on the socket itself (see
+// PollSet::StartAndAwait()). If a second caller comes meanwhile, it may have to wait for that
+// reply.
 //
 // A *visitor* is a caller that must not keep the loop, because it has other work: a signal to
 // handle, or an event loop of its own. It submits its calls, and then waits or drives for a limited
@@ -80,9 +84,9 @@ class IoLoop {
     // The loop's mutex guards the flags, except that a caller that drives reads `answered_`.
     std::atomic<bool> answered_ = false;
     bool waits_ = false;  // Another thread drives, and has to wake up the caller.
-    bool polls_ = false;  // The caller polls `wake_up_` before it sleeps.
+    bool polls_ = false;  // The caller polls its place before it sleeps.
     // With a condition variable, the woken thread would have to wait for the mutex.
-    net::Wakeup wake_up_;
+    net::Sleepers::Place place_;
   };
 
   // Starts an operation, in a handler of the loop.
@@ -224,11 +228,18 @@ class IoLoop {
   // Separate, because acquiring a contended lock takes long, and releasing it does not.
   net::BusyPoll release_waits_ ABSL_GUARDED_BY(mutex_);
   net::BusyPoll other_waits_ ABSL_GUARDED_BY(mutex_);
+  net::Sleepers sleepers_ ABSL_GUARDED_BY(mutex_);
+  // How many more calls must come one at a time until a caller counts as alone. It changes under
+  // the mutex, and a direct wait reads it without.
+  std::atomic<int> calls_until_alone_ = 0;
 
   // Only the driver uses the remaining members. A change of the driver goes through the mutex.
   Clock::time_point held_until_;
-  std::vector<Start> starting_;  // Empty outside StartQueued(); a member to keep its memory.
-  std::vector<Call*> to_wake_;   // Likewise for WakeAnswered().
+  std::vector<Start> starting_;   // Empty outside StartQueued(); a member to keep its memory.
+  net::Sleepers::Round to_wake_;  // Likewise for WakeAnswered().
+  // The call of a caller that drives, if it has the time for a direct wait.
+  const Call* patient_call_ = nullptr;
+  bool is_server_near_ = true;
   // From the answer to a polling caller until the next calls start.
   net::BusyPoll caller_waits_;
   core::TimePoint woken_at_ = core::kNever;

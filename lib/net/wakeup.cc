@@ -28,12 +28,6 @@ void Wakeup::Signal() {
   if (before == State::kSleeping) syscall(SYS_futex, address, FUTEX_WAKE_PRIVATE, 1);
 }
 
-bool Wakeup::TryConsume() {
-  if (state_ != State::kSignaled) return false;
-  state_ = State::kIdle;
-  return true;
-}
-
 Wakeup::Result Wakeup::AwaitUntil(Clock::time_point deadline) {
   static_assert(sizeof state_ == sizeof(std::int32_t), "a futex has 32 bits");
   State idle = State::kIdle;

@@ -18,8 +18,6 @@ class Wakeup {
   // May be called from any thread. The woken thread may destroy the object during this call.
   void Signal();
 
-  // Consumes a signal, if there is one. Does not wait.
-  bool TryConsume();
   // Consumes a signal, or sleeps until one comes.
   Result AwaitUntil(Clock::time_point deadline);
 

@@ -32,14 +32,14 @@ BlockingRedis::BlockingRedis(std::shared_ptr<detail::IoThread> thread, Redis&& r
     : thread_(std::move(thread)), redis_(std::make_shared<const Redis>(std::move(redis))) {}
 
 absl::StatusOr<BlockingRedis> BlockingRedis::Create(RedisOptions options) {
-  ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start());
+  ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start(options.busy_poll));
   ASSIGN_OR_RETURN(auto redis, Redis::Create(thread->io().get_executor(), std::move(options)));
   return BlockingRedis(std::move(thread), std::move(redis));
 }
 
 absl::StatusOr<Reply> BlockingRedis::Execute(Command command) const {
   return thread_->Await<absl::StatusOr<Reply>>(
-      [&](auto handler) { redis_->Execute(std::move(command), std::move(handler)); });
+      [&](auto handler) { redis_->StartExecute(std::move(command), std::move(handler)); });
 }
 
 std::vector<absl::StatusOr<Reply>> BlockingRedis::Pipeline(Batch batch) const {
@@ -47,7 +47,7 @@ std::vector<absl::StatusOr<Reply>> BlockingRedis::Pipeline(Batch batch) const {
     return std::vector<absl::StatusOr<Reply>>(batch.size(), status);
   }
   return thread_->Await<std::vector<absl::StatusOr<Reply>>>(
-      [&](auto handler) { redis_->Pipeline(std::move(batch), std::move(handler)); });
+      [&](auto handler) { redis_->StartPipeline(std::move(batch), std::move(handler)); });
 }
 
 absl::StatusOr<std::vector<Reply>> BlockingRedis::Transaction(Batch batch) const {
@@ -59,7 +59,7 @@ absl::StatusOr<BlockingWatch> BlockingRedis::WatchKeys(Arguments keys) const {
   auto watch = thread_->Await<absl::StatusOr<Watch>>(
       [&](auto handler) { redis_->WatchKeys(std::move(keys), std::move(handler)); });
   if (!watch.ok()) return watch.status();
-  return BlockingWatch(thread_->NewHandle(), *std::move(watch));
+  return BlockingWatch(thread_, *std::move(watch));
 }
 
 absl::StatusOr<Reply> BlockingRedis::Run(const Script& script, const Arguments& keys,

@@ -1,98 +1,38 @@
 #include "holdfast/redis.h"
 
-#include <asio/post.hpp>
-#include <cstddef>
-
 #include "base/status.h"
-#include "net/call_scope.h"
 #include "redis/call.h"
-#include "redis/core/errors.h"
 #include "redis/core/resp.h"
 #include "redis/state.h"
 
 namespace holdfast {
-namespace {
-
-using detail::RedisState;
-
-// Collects the replies of a pipeline.
-struct PipelineReplies {
-  std::vector<absl::StatusOr<Reply>> replies;
-  std::size_t missing = 0;
-  detail::Completion<std::vector<absl::StatusOr<Reply>>> done;
-};
-
-}  // namespace
 
 absl::StatusOr<Redis> Redis::Create(asio::any_io_executor executor, RedisOptions options) {
   if (!executor) return absl::InvalidArgumentError("the executor is empty");
   RETURN_IF_ERROR(core::CheckHiredisVersion());
-  ASSIGN_OR_RETURN(auto state, RedisState::Make(executor, std::move(options)));
+  ASSIGN_OR_RETURN(auto state, detail::RedisState::Make(executor, std::move(options)));
   state->EnsureStarted();
   return Redis(std::make_shared<detail::RedisHandle>(std::move(state)));
 }
 
 asio::any_io_executor Redis::get_executor() const { return handle_->state().executor(); }
 
-void Redis::StartExecute(Command command, detail::Completion<absl::StatusOr<Reply>> done,
-                         std::size_t parts) const {
-  RedisState& state = handle_->state();
-  absl::Status status = detail::CheckCommand(state, command);
-  if (!status.ok()) {
-    return asio::post(state.strand(), [done = std::move(done),
-                                       status = std::move(status)]() mutable { done(status); });
-  }
-  wire::Request request = {.deadline = state.Deadline(), .node = node_, .parts_of_reply = parts};
-  request.waiter.one = std::move(done);
-  request.commands.push_back(std::move(command));
-  state.Execute(std::move(request));
+void Redis::StartExecute(Command command, detail::Completion<absl::StatusOr<Reply>> done) const {
+  detail::Execute(*this, std::move(command), std::move(done));
 }
 
-void Redis::StartPipeline(Batch batch, detail::Completion<std::vector<absl::StatusOr<Reply>>> done,
-                          std::size_t parts) const {
-  const auto collected = std::make_shared<PipelineReplies>();
-  collected->missing = batch.size();
-  collected->replies.resize(batch.size(), absl::UnknownError("no reply yet"));
-  collected->done = std::move(done);
-  if (batch.empty()) return collected->done({});
-  std::vector<Command> commands = std::move(batch).commands();
-  // All commands are added in one turn of the strand, so that they are sent in one write.
-  handle_->state().Run([redis = *this, collected, parts, call = net::CallScope::current(),
-                        commands = std::move(commands)](wire::Router&) mutable {
-    const net::CallScope scope(call);
-    std::size_t i = 0;
-    for (Command& command : commands) {
-      auto collect = [collected, at = i++](absl::StatusOr<Reply> reply) {
-        collected->replies[at] = std::move(reply);
-        if (--collected->missing == 0) collected->done(std::move(collected->replies));
-      };
-      redis.StartExecute(std::move(command), std::move(collect), parts);
-    }
-  });
+void Redis::StartPipeline(Batch batch,
+                          detail::Completion<std::vector<absl::StatusOr<Reply>>> done) const {
+  detail::Pipeline(*this, std::move(batch), std::move(done));
 }
 
 void Redis::StartTransaction(Batch batch,
                              detail::Completion<absl::StatusOr<std::vector<Reply>>> done) const {
-  RedisState& state = handle_->state();
-  auto request = detail::MakeTransaction(state, std::move(batch));
-  if (!request.ok()) return done(request.status());
-  request->node = node_;
-  request->waiter.done = [expects_cluster = state.session_options().expects_cluster,
-                          done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
-    if (!replies.ok()) return done(replies.status());
-    auto executed = detail::ReadTransaction(*replies);
-    if (!executed.ok() && !expects_cluster) {
-      return done(detail::WithClusterAdvice(executed.status()));
-    }
-    if (!executed.ok()) return done(executed.status());
-    if (*executed) return done(**std::move(executed));
-    done(absl::InternalError("EXEC: the server says that a key was changed, but none was watched"));
-  };
-  state.Execute(*std::move(request));
+  detail::Transaction(*this, std::move(batch), std::move(done));
 }
 
 void Redis::StartNodes(detail::Completion<absl::StatusOr<std::vector<RedisNode>>> done) const {
-  RedisState& state = handle_->state();
+  detail::RedisState& state = handle_->state();
   const absl::Status status = state.CheckProcess();
   if (!status.ok()) return done(status);
   auto listed = [redis = *this, done = std::move(done)](

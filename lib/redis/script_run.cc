@@ -5,6 +5,8 @@
 
 #include "holdfast/redis.h"
 #include "net/call_scope.h"
+#include "net/sha1.h"
+#include "redis/call.h"
 #include "redis/core/errors.h"
 #include "redis/state.h"
 #include "redis/wire/router.h"
@@ -62,10 +64,11 @@ class ScriptRun final : public std::enable_shared_from_this<ScriptRun> {
     request.commands.push_back(form == Form::kText ? wire::WithText(by_digest_, *script_)
                                                    : by_digest_);
     if (form == Form::kAsConnectionNeeds) request.script = script_;
-    request.waiter.one = [self = shared_from_this(), form](absl::StatusOr<Reply> reply) {
-      self->OnReply(form, std::move(reply));
-    };
-    state().Execute(std::move(request));
+    request.done =
+        ForOneReply(state(), [self = shared_from_this(), form](absl::StatusOr<Reply> reply) {
+          self->OnReply(form, std::move(reply));
+        });
+    state().ExecuteNow(std::move(request));
     if (!is_awaited()) state().script_keys().Begin(this, keys_);
   }
 
@@ -93,6 +96,11 @@ class ScriptRun final : public std::enable_shared_from_this<ScriptRun> {
 
 }  // namespace
 }  // namespace detail
+
+Script::Script(std::string text) : text_(std::move(text)) {
+  const core::Sha1Digits digits = net::Sha1Hex(text_);
+  sha1_.assign_range(digits);
+}
 
 void Redis::StartRun(const Script& script, const Arguments& keys, const Arguments& arguments,
                      detail::Completion<absl::StatusOr<Reply>> done) const {

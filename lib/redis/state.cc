@@ -1,7 +1,5 @@
 #include "redis/state.h"
 
-#include <asio/post.hpp>
-
 #include "base/status.h"
 #include "net/async.h"
 #include "net/tls.h"
@@ -49,8 +47,9 @@ std::shared_ptr<wire::LoginSource> LoginsOf(const RedisOptions& options) {
   return wire::LoginSource::For(options.credentials, cluster.ReachRoot(cluster.roots().front()));
 }
 
-wire::SessionOptions OnStrand(wire::SessionOptions session, const asio::any_io_executor& strand) {
-  session.link.polls = std::make_shared<net::PollSet>(strand);
+wire::SessionOptions OnStrand(wire::SessionOptions session, const asio::any_io_executor& strand,
+                              bool busy_poll) {
+  session.link.polls = std::make_shared<net::PollSet>(strand, busy_poll);
   return session;
 }
 
@@ -80,16 +79,19 @@ RedisState::RedisState(const asio::any_io_executor& executor, RedisOptions optio
     : executor_(executor),
       strand_(net::MakeStrand(executor)),
       options_(std::move(options)),
-      session_(OnStrand(std::move(session), strand_)),
+      session_(OnStrand(std::move(session), strand_, options_.busy_poll)),
       router_(MakeRouter(std::move(sentinel), std::move(hints))),
       subscriber_(std::make_shared<wire::Subscriber>(strand_, session_, router_)) {}
 
 std::shared_ptr<wire::Router> RedisState::MakeRouter(std::optional<wire::SentinelSetup> sentinel,
                                                      std::shared_ptr<ClusterHints> hints) const {
-  // Posted, so that no code of the user runs inside a call of the library.
-  wire::EventSink sink = [strand = strand_, on_event = options_.on_event](ConnectionEvent event) {
-    if (!on_event) return;
-    asio::post(strand, [on_event, event = std::move(event)] { on_event(event); });
+  wire::EventSink sink = [polls = session_.link.polls, watch_pool = watch_pool_,
+                          on_event = options_.on_event](ConnectionEvent event) {
+    using enum ConnectionEvent::Kind;
+    // The name of the server may lead to another one from now on.
+    if (event.kind == kError || event.kind == kEnd) watch_pool->Clear();
+    // Deferred, so that no code of the user runs inside a call of the library.
+    if (on_event) polls->Defer([on_event, event = std::move(event)] { on_event(event); });
   };
   if (!options_.cluster.empty()) {
     return std::make_shared<cluster::ClusterRouter>(strand_, session_, options_, std::move(hints),
@@ -113,9 +115,9 @@ void RedisState::EnsureStarted() {
 
 void RedisState::Disconnect() {
   if (!CheckProcess().ok()) return;  // The connections belong to the parent.
-  asio::post(strand_, [self = shared_from_this()] {
-    self->subscriber_->End(absl::CancelledError("the client was disconnected"));
-    self->router_->Disconnect();
+  Run([this](wire::Router& router) {
+    subscriber_->End(absl::CancelledError("the client was disconnected"));
+    router.Disconnect();
   });
 }
 

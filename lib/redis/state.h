@@ -3,7 +3,6 @@
 #define HOLDFAST_REDIS_STATE_H_
 
 #include <asio/any_io_executor.hpp>
-#include <asio/dispatch.hpp>
 #include <atomic>
 #include <memory>
 #include <utility>
@@ -17,6 +16,7 @@
 #include "net/async.h"
 #include "net/clock.h"
 #include "redis/script_keys.h"
+#include "redis/watch_pool.h"
 #include "redis/wire/router.h"
 #include "redis/wire/sentinel_locator.h"
 #include "redis/wire/session.h"
@@ -46,19 +46,16 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   // follow may be called from any thread.
   void EnsureStarted();
 
-  // Runs `call(router)` on the strand.
+  // Runs `call(router)` on the strand, after the calls before it, and never inside this call.
   template <class Call>
   void Run(Call call) {
-    if (net::IsOnStrand(strand_)) return call(*router_);
-    asio::dispatch(strand_, [self = shared_from_this(), call = std::move(call)]() mutable {
-      call(*self->router_);
-    });
+    polls().Call(
+        [self = shared_from_this(), call = std::move(call)]() mutable { call(*self->router_); });
   }
 
-  void Execute(wire::Request request) {
-    Run([this, request = std::move(request)](wire::Router& router) mutable {
-      script_keys_.OnRequest(request);
-      router.Execute(std::move(request));
+  void Execute(wire::Request&& request) {
+    polls().Call([self = shared_from_this(), request = std::move(request)]() mutable {
+      self->ExecuteNow(std::move(request));
     });
   }
 
@@ -75,12 +72,18 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   const asio::any_io_executor& executor() const { return executor_; }
   const asio::any_io_executor& strand() const { return strand_; }
   const RedisOptions& options() const { return options_; }
-  const wire::Router& router() const { return *router_; }
+  wire::Router& router() const { return *router_; }  // Most of its members are for the strand.
+  net::PollSet& polls() const { return *session_.link.polls; }
   bool is_open() const { return started_ && (!begun_ || router_->is_open()); }
   const std::shared_ptr<wire::Subscriber>& subscriber() const { return subscriber_; }
   const wire::SessionOptions& session_options() const { return session_; }
 
   // These must be called on the strand.
+  void ExecuteNow(wire::Request&& request) {
+    script_keys_.OnRequest(request);
+    router_->Execute(std::move(request));
+  }
+  WatchPool& watch_pool() { return *watch_pool_; }
   ScriptKeys& script_keys() { return script_keys_; }
   bool lacks_eval() const { return lacks_eval_; }  // The permission for that command.
   void set_lacks_eval() { lacks_eval_ = true; }
@@ -96,6 +99,7 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   const int fork_generation_ = net::ForkGeneration();
   std::atomic<bool> started_ = false;
   std::atomic<bool> begun_ = false;  // The router was started.
+  const std::shared_ptr<WatchPool> watch_pool_ = std::make_shared<WatchPool>(strand_);
   const std::shared_ptr<wire::Router> router_;
   const std::shared_ptr<wire::Subscriber> subscriber_;
   ScriptKeys script_keys_{/*counts_slots=*/!options_.cluster.empty()};
@@ -111,13 +115,11 @@ class RedisHandle {
   RedisHandle& operator=(const RedisHandle&) = delete;
 
   RedisState& state() const { return *state_; }
-  static const RedisState& StateOf(const Redis& client) { return client.handle_->state(); }
+  static RedisState& StateOf(const Redis& client) { return client.handle_->state(); }
 
-  // As Redis::Pipeline(), for replies with up to `values` values, each of which may reach the
-  // limits of a whole reply.
-  static void ReadValues(const Redis& client, Batch reads, std::size_t values,
-                         Completion<std::vector<absl::StatusOr<Reply>>> done) {
-    client.StartPipeline(std::move(reads), std::move(done), values);
+  // Returns a request of this client that has no commands yet, and whose time starts now.
+  static wire::Request NewRequest(const Redis& client) {
+    return {.deadline = StateOf(client).Deadline(), .node = client.node_};
   }
 
   // The lock client whose redis() returns this client, if any. Set it before other threads know

@@ -18,7 +18,8 @@ else()
   add_unit(holdfast_core lock_core s lock/core/ scripts.cc)
   add_unit(holdfast_core jobs_core s jobs/core/)
   add_unit(holdfast_core prometheus s metrics/)
-  add_unit(holdfast_core resp 3 base/ "redis/core/(pipeline|reply|resp|script_call|slots)")
+  add_unit(holdfast_core resp 3 base/ "redis/core/(command|pipeline|reply|resp|script_call|slots)"
+    redis/core/cluster/command_table)
   add_unit(holdfast_core redis_core s redis/core/)
 
   add_unit(holdfast connecting s "net/(dialer|openssl|passwords|stderr_log|tls_context)" redis/options

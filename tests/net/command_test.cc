@@ -87,6 +87,9 @@ TEST(CommandTest, GrowsByOneArgumentOrMany) {
 TEST(CommandTest, MayBeGivenItsOwnWords) {
   Command command("MGET", std::string(40, 'k'));
   for (int i = 0; i < 100; ++i) command.Add(command.word(1));
+  Command short_one("A");
+  EXPECT_EQ(short_one.Add(short_one.word(0), std::string(40, 'b'), short_one.word(0)),
+            Command("A", "A", std::string(40, 'b'), "A"));
   for (const std::string_view word : command.words()) {
     EXPECT_TRUE(word == "MGET" || word == std::string(40, 'k')) << word;
   }

@@ -95,15 +95,10 @@ TEST_F(InvariantsTest, ASessionHasAReconnectStrategy) {
   EXPECT_THROW(NewSession(nullptr), BrokenInvariant);
 }
 
-TEST_F(InvariantsTest, AUnitHasOneCallback) {
+TEST_F(InvariantsTest, AUnitHasACallback) {
   if (!core::kAssertions) return;
   const auto session = NewSession(NeverReconnect());
-  EXPECT_THROW(session->Send({.commands = 1}), BrokenInvariant);
-
-  wire::CommandBatch both = {.commands = 1};
-  both.waiter.done = [](const absl::StatusOr<wire::Replies>&) {};
-  both.waiter.one = [](const absl::StatusOr<Reply>&) {};
-  EXPECT_THROW(session->Send(std::move(both)), BrokenInvariant);
+  EXPECT_THROW(session->Send({.commands = {Command("PING")}}), BrokenInvariant);
 }
 
 }  // namespace

@@ -44,11 +44,13 @@ class Member final : public PollSet::Member, public std::enable_shared_from_this
     }
   }
 
-  void OnReadable() override {
+  bool Read(bool sleeps) override {
+    if (sleeps) log_.push_back(name_ + " may sleep");
     std::array<char, 64> bytes;
     const ssize_t size = read(ours_.get(), bytes.data(), bytes.size());
     log_.push_back(name_ + " reads " + std::string(bytes.data(), size > 0 ? size : 0));
     if (on_read) on_read();
+    return size >= 0;
   }
   void OnWritable() override {
     log_.push_back(name_ + " has room");
@@ -59,11 +61,13 @@ class Member final : public PollSet::Member, public std::enable_shared_from_this
     if (on_flush) on_flush();
   }
   core::TimePoint OldestRequest() const override { return oldest_request(); }
+  core::nanoseconds ShortestRoundTrip() const override { return round_trip; }
 
   int socket() const { return ours_.get(); }
 
   std::function<void()> on_read, on_room, on_flush;
   std::function<core::TimePoint()> oldest_request = [] { return core::kNever; };
+  core::nanoseconds round_trip = std::chrono::microseconds(50);
 
  private:
   PollSet& set_;

@@ -29,4 +29,15 @@
 #include "support/status_matchers.h"
 #include "support/temp_dir.h"
 
+namespace holdfast::net {
+
+// Whether the caller runs on the strand.
+inline bool IsOnStrand(const asio::any_io_executor& strand) {
+  if (const auto* on_io = TargetOf<IoStrand>(strand)) return on_io->running_in_this_thread();
+  const auto* on_any = TargetOf<AnyStrand>(strand);
+  return on_any != nullptr && on_any->running_in_this_thread();
+}
+
+}  // namespace holdfast::net
+
 #endif  // HOLDFAST_TESTS_NET_SUITE_H_

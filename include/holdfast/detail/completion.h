@@ -8,6 +8,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "holdfast/detail/recycled.h"
 #include "holdfast/detail/standard.h"
 
 namespace holdfast::detail {
@@ -39,7 +40,7 @@ class Completion {
 
  private:
   template <class Function>
-  class Call final : public Pending<Result> {
+  class Call final : public Pending<Result>, public Recycled {
    public:
     explicit Call(Function function) : function_(std::move(function)) {}
     void Complete(Result result) override {

@@ -46,8 +46,8 @@ auto Redis::WatchKeys(Arguments keys, CompletionToken&& completion_token) const 
   using Result = absl::StatusOr<Watch>;
   return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
-      [self = *this, keys = std::move(keys)](detail::Completion<Result> done) mutable {
-        self.StartWatch(std::move(keys), std::move(done));
+      [self = *this, keys = std::move(keys)](detail::Completion<Result> done) {
+        self.StartWatch(keys, std::move(done));
       });
 }
 

@@ -44,7 +44,7 @@ class BlockingWatch {
   // Ends this object's watch, and takes the watch from `other`.
   BlockingWatch& operator=(BlockingWatch&& other) noexcept;
 
-  // Stops watching the keys.
+  // Ends the watch, and gives its connection back to the client.
   ~BlockingWatch();
 
   // Sends one command on the watch's connection, for example to read the watched keys.

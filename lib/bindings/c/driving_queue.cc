@@ -14,7 +14,7 @@ namespace {
 
 using detail::IoLoop;
 
-// A visit delays signals for this long at most. Few round trips take longer.
+// A visit delays signals for about this long at most. Few round trips take longer.
 constexpr std::chrono::milliseconds kLongestVisit{5};
 
 bool ChangeEpollSet(int set, int operation, int descriptor) {

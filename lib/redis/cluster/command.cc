@@ -62,20 +62,26 @@ absl::StatusOr<ClusterTarget> TargetOf(const wire::Request& request, bool read_f
   std::size_t keys = 0;
   for (const Command& command : request.commands) {
     const std::vector<std::string_view> words = command.words();
-    ASSIGN_OR_RETURN(const auto slot, core::SlotOfCommand(words));
-    if (!core::IsReadOnly(words)) target.is_read_only = false;
-    if (!core::FitsIntoTransaction(words)) target.is_joinable = false;
+    const core::CommandTraits traits = core::TraitsOf(words);
+    if (!traits.is_read_only) target.is_read_only = false;
+    if (!traits.fits_into_transaction) target.is_joinable = false;
+    ASSIGN_OR_RETURN(const auto slot, core::SlotOfKeys(words[0], traits.keys));
     if (!slot) continue;
     if (target.slot && *target.slot != *slot) return CrossSlot(words[0], *slot, *target.slot);
     target.slot = slot;
-    for (const std::string_view key : core::KeysOf(words)) {
-      target.keys = absl::HashOf(target.keys, key);
-      ++keys;
-    }
+    for (const std::string_view key : traits.keys) target.keys = absl::HashOf(target.keys, key);
+    keys += traits.keys.size();
   }
   target.has_one_key = keys == 1;
   target.or_replica = read_from_replicas && target.slot && target.is_read_only;
   return target;
+}
+
+wire::Request DeleteRequestOf(const wire::Request& request) {
+  wire::Request deletion = {
+      .deadline = request.deadline, .node = request.node, .call = request.call};
+  deletion.commands.push_back(Command("DEL").AddAll(request.deleted_first));
+  return deletion;
 }
 
 absl::Status CheckForSeveralMasters(const wire::Request& request) {
@@ -86,7 +92,7 @@ absl::Status CheckForSeveralMasters(const wire::Request& request) {
   return absl::OkStatus();
 }
 
-ClusterCommand::ClusterCommand(std::shared_ptr<ClusterState> cluster, wire::Request request,
+ClusterCommand::ClusterCommand(std::shared_ptr<ClusterState> cluster, wire::Request&& request,
                                ClusterTarget target)
     : cluster_(std::move(cluster)),
       request_(std::move(request)),
@@ -126,7 +132,7 @@ void ClusterCommand::SendToNode() {
 
 void ClusterCommand::Enqueue() {
   // Replicas lag behind their master, so their reads have no order to keep.
-  if (!target_.slot || target_.or_replica) return SendToOwner();
+  if (!target_.slot || target_.or_replica || !target_.keeps_order) return SendToOwner();
   const std::shared_ptr<SlotQueue> queue = cluster_->QueueFor({*target_.slot, request_.call});
   const absl::Status crowd = queue->is_stalled() ? Crowd() : absl::OkStatus();
   if (!crowd.ok()) return Drop(crowd);
@@ -154,13 +160,37 @@ void ClusterCommand::SendTo(const NodeAddress& address, bool asking) {
   address_ = address;
   is_sent_ = true;
   wire::CommandBatch unit = {.deadline = request_.deadline};
+  if (!request_.deleted_first.empty()) {
+    if (asking) unit.Add("ASKING");
+    unit.Add({"DEL", request_.deleted_first.front()});
+  }
   if (asking) unit.Add("ASKING");
   wire::AddRequest(request_, request_.script ? cluster_->nodes->SessionOf(address) : nullptr, unit);
-  unit.waiter.done = [self = shared_from_this(), asking](Outcome outcome) {
-    if (asking && outcome.ok()) outcome->erase(outcome->begin());
-    self->OnAttempt(std::move(outcome));
+  unit.done = [self = shared_from_this(), asking](Outcome outcome) {
+    if (!outcome.ok()) return self->OnAttempt(std::move(outcome));
+    self->OnReplies(*std::move(outcome), asking);
   };
   cluster_->nodes->Send(address, std::move(unit));
+}
+
+// Removes the replies to the commands that SendTo() has put in front of the request's own.
+void ClusterCommand::OnReplies(wire::Replies replies, bool asking) {
+  const bool is_delete_refused =
+      !request_.deleted_first.empty() && IsRedirect(replies[asking ? 1 : 0]);
+  replies.erase(replies.begin(), replies.end() - request_.commands.size());
+  if (is_delete_refused && FindRedirect(replies) == nullptr) return DeleteLate(std::move(replies));
+  OnAttempt(std::move(replies));
+}
+
+// While a slot is migrating, its owner executes a command for a key that it has, but redirects the
+// DEL for a key that it lacks. The request, and so its queue, waits until that DEL has been
+// repeated.
+void ClusterCommand::DeleteLate(wire::Replies replies) {
+  wire::Request deletion = DeleteRequestOf(request_);
+  deletion.done = [self = shared_from_this(), replies = std::move(replies)](
+                      const Outcome&) mutable { self->OnAttempt(std::move(replies)); };
+  const ClusterTarget target = {.slot = target_.slot, .is_read_only = false, .keeps_order = false};
+  std::make_shared<ClusterCommand>(cluster_, std::move(deletion), target)->Start();
 }
 
 void ClusterCommand::OnAttempt(Outcome outcome) {
@@ -202,8 +232,8 @@ void ClusterCommand::ConfirmRedirect(wire::Replies of_script) {
   if (!target_.slot || script.size() <= kFirstKey) return Finish(std::move(of_script));
   wire::CommandBatch unit = {.deadline = request_.deadline};
   unit.Add({"EXISTS", script.word(kFirstKey)});
-  unit.waiter.done = [self = shared_from_this(), of_script = std::move(of_script)](
-                         const absl::StatusOr<wire::Replies>& replies) mutable {
+  unit.done = [self = shared_from_this(), of_script = std::move(of_script)](
+                  const absl::StatusOr<wire::Replies>& replies) mutable {
     const bool is_confirmed = replies.ok() && IsRedirect(replies->front());
     if (!is_confirmed) return self->Finish(std::move(of_script));
     self->OnRedirect(replies->front());
@@ -296,7 +326,7 @@ void ClusterCommand::StartWait(core::TimePoint until, std::function<void()> on_t
 
 // False if this wait has already ended.
 bool ClusterCommand::EndWait(std::uint64_t wait_id) {
-  if (wait_id != wait_id_ || !request_.waiter) return false;
+  if (wait_id != wait_id_ || !request_.done) return false;
   ++wait_id_;
   timer_->cancel();
   cluster_->waiting.erase(this);
@@ -329,7 +359,7 @@ void ClusterCommand::FinishLater(absl::Status status) {
 
 void ClusterCommand::Finish(Outcome result) {
   const auto self = shared_from_this();  // The queue may be the last owner.
-  std::exchange(request_.waiter.done, nullptr)(std::move(result));
+  request_.done(std::move(result));
   LeaveQueue();
   cluster_->CommandEnds();
 }

@@ -33,7 +33,11 @@ struct ClusterTarget {
   bool has_one_key = true;
   bool is_read_only = true;
   bool is_joinable = true;
+  bool keeps_order = true;  // If false, the request bypasses the queue.
 };
+
+// Returns a request without a callback that deletes the `deleted_first` of `request`.
+wire::Request DeleteRequestOf(const wire::Request& request);
 
 // Errors: kInvalidArgument if the keys are in several slots.
 absl::StatusOr<ClusterTarget> TargetOf(const wire::Request& request, bool read_from_replicas);
@@ -46,7 +50,7 @@ class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand>
  public:
   using Outcome = SlotQueue::Outcome;
 
-  ClusterCommand(std::shared_ptr<ClusterState> cluster, wire::Request request,
+  ClusterCommand(std::shared_ptr<ClusterState> cluster, wire::Request&& request,
                  ClusterTarget target);
 
   void Start();
@@ -87,6 +91,8 @@ class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand>
   void SendToNode();
   void Enqueue();
   void SendTo(const core::NodeAddress& address, bool asking);
+  void OnReplies(wire::Replies replies, bool asking);
+  void DeleteLate(wire::Replies replies);
   void OnAttempt(Outcome outcome);
   void ConfirmRedirect(wire::Replies of_script);
   void OnRedirect(const Reply& redirect);

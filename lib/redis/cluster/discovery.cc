@@ -115,8 +115,7 @@ wire::CommandBatch ClusterDiscovery::Question(std::size_t index) {
   unit.Add({"CLUSTER", "SLOTS"});
   // The timeouts of the connection end first, with a better message.
   unit.deadline = net::Now() + 2 * (session_.link.connect_timeout + session_.link.command_timeout);
-  unit.waiter.done = [self = shared_from_this(),
-                      index](const absl::StatusOr<wire::Replies>& replies) {
+  unit.done = [self = shared_from_this(), index](const absl::StatusOr<wire::Replies>& replies) {
     self->OnAnswer(index, replies);
   };
   return unit;

@@ -37,6 +37,7 @@ void JoinedCommands::Add(const wire::Request& request) {
     const core::CommandKeys keys = core::KeysOf(command.words());
     if (!keys.empty()) script_key_ = keys.front();
   }
+  deleted_.insert(deleted_.end(), request.deleted_first.begin(), request.deleted_first.end());
   parts_ += request.parts_of_reply;
   if (!IsTransaction(request)) return wire::AddRequest(request, session_, unit_);
   const std::span commands(request.commands);
@@ -50,6 +51,11 @@ wire::CommandBatch JoinedCommands::Unit() && {
   // A missing key makes such a node refuse the whole transaction.
   if (!script_key_.empty()) {
     unit_.Add({"EXISTS", UnusedKeyBeside(script_key_)});
+    ++parts_;
+  }
+  // Within a transaction, its place does not matter.
+  if (!deleted_.empty()) {
+    unit_.Add(Command("DEL").AddAll(deleted_));
     ++parts_;
   }
   unit_.Add("EXEC");

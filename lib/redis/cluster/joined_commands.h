@@ -25,6 +25,7 @@ class JoinedCommands {
  private:
   const wire::Session* const session_;
   wire::CommandBatch unit_;
+  wire::KeyList deleted_;   // The `deleted_first` of all requests.
   std::string script_key_;  // A key of a script that follows another request.
   std::size_t parts_ = 0;   // Of the reply to EXEC.
 };
@@ -38,6 +39,8 @@ class JoinedReplies {
   bool is_malformed() const;
 
   bool was_executed() const { return !replies_.back().is_error(); }
+  // Without MULTI, the node has answered the commands one by one.
+  bool was_aborted() const { return !replies_.front().is_error() && !was_executed(); }
 
   // Whether the node will never allow transactions to this client.
   bool is_forbidden() const;
@@ -49,9 +52,6 @@ class JoinedReplies {
   std::optional<wire::Replies> Next(const wire::Request& request);
 
  private:
-  // Without MULTI, the node has answered the commands one by one.
-  bool was_aborted() const { return !replies_.front().is_error() && !was_executed(); }
-
   const wire::Replies& replies_;
   std::size_t taken_ = 0;  // Commands between MULTI and EXEC.
 };

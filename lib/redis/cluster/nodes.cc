@@ -34,9 +34,9 @@ void ClusterNodes::Follow(const core::Topology& topology) {
   for (const std::string& name : left) Leave(std::move(sessions_.extract(name).mapped()));
 }
 
-void ClusterNodes::Send(const core::NodeAddress& node, wire::CommandBatch unit) {
+void ClusterNodes::Send(const core::NodeAddress& node, wire::CommandBatch&& unit) {
   if (!ended_) return At(node).Send(std::move(unit));
-  asio::post(executor_, [done = std::move(unit.waiter.done)]() mutable {
+  asio::post(executor_, [done = std::move(unit.done)]() mutable {
     done(detail::NotSent(absl::StatusCode::kCancelled, "the client has no connections any more"));
   });
 }

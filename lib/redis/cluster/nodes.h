@@ -32,7 +32,7 @@ class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
   // Connects to all masters, and ends the sessions of nodes that have left the cluster.
   void Follow(const core::Topology& topology);
 
-  void Send(const core::NodeAddress& node, wire::CommandBatch unit);
+  void Send(const core::NodeAddress& node, wire::CommandBatch&& unit);
 
   // Null if nothing has been sent to the node yet.
   const wire::Session* SessionOf(const core::NodeAddress& node) const;

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "redis/cluster/command.h"
@@ -18,6 +19,7 @@
 #include "redis/core/cluster/multi_key.h"
 #include "redis/core/errors.h"
 #include "redis/core/reply.h"
+#include "redis/core/slots.h"
 #include "redis/wire/router.h"
 
 namespace holdfast::cluster {
@@ -52,8 +54,7 @@ class SplitExecution final : public std::enable_shared_from_this<SplitExecution>
     request.call = request_.call;
     request.parts_of_reply = request_.parts_of_reply;
     auto at = std::make_shared<const ClusterCommand*>(nullptr);
-    request.waiter.done = [self = shared_from_this(), index,
-                           at](absl::StatusOr<wire::Replies> replies) {
+    request.done = [self = shared_from_this(), index, at](absl::StatusOr<wire::Replies> replies) {
       self->OnPart(index, **at, std::move(replies));
     };
     const ClusterTarget target = *TargetOf(request, cluster_->options.read_from_replicas);
@@ -81,9 +82,9 @@ class SplitExecution final : public std::enable_shared_from_this<SplitExecution>
     all_unsent_ = all_unsent_ && WasNotSent(status);
     --missing_;
     if (missing_ > 0) return;
-    if (failed_ > 0) return request_.waiter.done(Failure());
+    if (failed_ > 0) return request_.done(Failure());
     const core::Reply joined = core::JoinReplies(split_, replies_);
-    request_.waiter.done(wire::Replies{detail::ReplyAccess::Copy(joined.root())});
+    request_.done(wire::Replies{detail::ReplyAccess::Copy(joined.root())});
   }
 
   // If a part may have been executed, so may the command.
@@ -112,6 +113,20 @@ bool ExecuteSplit(const std::shared_ptr<ClusterState>& cluster, wire::Request& r
   if (execution->Start()) return true;
   request = execution->TakeBack();
   return false;
+}
+
+// Whether the request can send the DEL of its `deleted_first` along with its own commands.
+bool CanCarryDelete(const wire::Request& request, const ClusterTarget& target) {
+  return request.deleted_first.size() == 1 &&
+         target.slot == core::SlotOf(request.deleted_first.front());
+}
+
+// Turns `deleted_first` into a request of its own.
+wire::Request TakeDelete(wire::Request& request) {
+  wire::Request deletion = DeleteRequestOf(request);
+  deletion.done = [](const absl::StatusOr<wire::Replies>&) {};
+  request.deleted_first.clear();
+  return deletion;
 }
 
 // Commands for a node that is down fail at once, since another node may have taken over its slots.
@@ -148,6 +163,7 @@ ClusterRouter::ClusterRouter(const asio::any_io_executor& executor, wire::Sessio
     : executor_(executor), cluster_(std::make_shared<ClusterState>()) {
   session = ForNodes(std::move(session), options);
   cluster_->executor = executor;
+  cluster_->polls = session.link.polls;
   cluster_->options = options;
   cluster_->endpoints = std::make_shared<ClusterEndpoints>(options);
   cluster_->known = std::make_shared<core::KnownCluster>();
@@ -188,17 +204,19 @@ wire::Outage ClusterRouter::outage() const {
   return now >= cluster_->nodes->any_away_from() ? wire::Outage::kPartial : wire::Outage::kNone;
 }
 
-void ClusterRouter::Execute(wire::Request request) {
-  request.waiter = wire::ForReplies(executor_, std::move(request.waiter));
+void ClusterRouter::Execute(wire::Request&& request) {
+  core::Assert(request.results.empty(), "a cluster gets the commands of a pipeline one by one");
   const absl::Status status = end_.ok() ? Dispatch(request) : detail::NotSent(end_);
   if (status.ok()) return;
-  asio::post(executor_,
-             [done = std::move(request.waiter.done), status]() mutable { done(status); });
+  asio::post(executor_, [done = std::move(request.done), status]() mutable { done(status); });
 }
 
 // Does not change the request if it fails.
 absl::Status ClusterRouter::Dispatch(wire::Request& request) {
   auto target = TargetOf(request, cluster_->options.read_from_replicas);
+  if (!request.deleted_first.empty() && !(target.ok() && CanCarryDelete(request, *target))) {
+    Execute(TakeDelete(request));
+  }
   if (!target.ok() && request.commands.size() == 1) {
     if (ExecuteSplit(cluster_, request)) return absl::OkStatus();
   }
@@ -213,6 +231,12 @@ void ClusterRouter::LocateKeys(const std::vector<std::string>& keys, core::TimeP
     if (!status.ok()) return done(status);
     done(OwnerOf(keys));
   });
+}
+
+std::optional<std::string> ClusterRouter::IdleOwnerOf(const std::vector<std::string>& keys) const {
+  if (!end_.ok() || !cluster_->map->known() || cluster_->under_way > 0) return std::nullopt;
+  const absl::StatusOr<Endpoint> owner = OwnerOf(keys);
+  return owner.ok() ? std::optional(owner->name()) : std::nullopt;
 }
 
 absl::StatusOr<Endpoint> ClusterRouter::OwnerOf(const std::vector<std::string>& keys) const {

@@ -31,7 +31,8 @@ class ClusterRouter final : public wire::Router,
                 wire::EventSink on_event);
 
   void Start() override;
-  void Execute(wire::Request request) override;
+  void Execute(wire::Request&& request) override;
+  std::optional<std::string> IdleOwnerOf(const std::vector<std::string>& keys) const override;
   void LocateKeys(const std::vector<std::string>& keys, core::TimePoint deadline,
                   Located done) override;
   void Nodes(core::TimePoint deadline, Listed done) override;

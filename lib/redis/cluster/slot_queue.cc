@@ -1,7 +1,6 @@
 #include "redis/cluster/slot_queue.h"
 
 #include <algorithm>
-#include <asio/post.hpp>
 #include <iterator>
 #include <optional>
 #include <ranges>
@@ -39,16 +38,15 @@ void SlotQueue::Add(std::shared_ptr<ClusterCommand> command) {
   waiting_.back().command->Enter(shared_from_this(), std::prev(waiting_.end()));
   ++cluster_.queued;
   if (!is_first || target.is_read_only || !target.is_joinable || !CanJoin()) return Update();
-  // The caller may add more commands, to be joined with this one. If it is outside of the strand,
-  // they queue up behind the first of these two handlers.
+  // The caller may add more commands in this turn, to be joined with this one.
   is_gathering_ = true;
-  auto send = [self = shared_from_this(), cluster = cluster_.shared_from_this()] {
-    self->is_gathering_ = false;
-    self->Update();
-  };
-  asio::post(cluster_.executor, [executor = cluster_.executor, send = std::move(send)]() mutable {
-    asio::post(executor, std::move(send));
-  });
+  cluster_.polls->ScheduleAsk(std::shared_ptr<Asker>(shared_from_this(), this));
+}
+
+void SlotQueue::Ask() {
+  const auto cluster = cluster_.shared_from_this();  // The last command may own it.
+  is_gathering_ = false;
+  Update();
 }
 
 void SlotQueue::OnAttempt(Place place, Outcome outcome) {
@@ -166,9 +164,7 @@ void SlotQueue::SendJoined(std::size_t count) {
   }
   wave_.is_closed = true;
   wire::CommandBatch unit = std::move(joined).Unit();
-  unit.waiter.done = [self = shared_from_this()](const Outcome& outcome) {
-    self->OnJoined(outcome);
-  };
+  unit.done = [self = shared_from_this()](const Outcome& outcome) { self->OnJoined(outcome); };
   cluster_.nodes->Send(owner, std::move(unit));
 }
 
@@ -189,7 +185,10 @@ void SlotQueue::OnJoined(const Outcome& outcome) {
   if (joined.has_rejected_command()) is_joining_in_vain_ = true;
   for (Entry& entry : sent_) {
     std::optional<wire::Replies> replies = joined.Next(entry.command->request());
-    if (!replies) {
+    // Its DEL has to go to this node, even if the request itself was sent to another.
+    const bool lacks_delete =
+        joined.was_aborted() && !entry.command->request().deleted_first.empty();
+    if (!replies || lacks_delete) {
       --under_way_;
       entry.stage = Stage::kAborted;
       continue;

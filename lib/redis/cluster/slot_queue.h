@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "net/poll_set.h"
 #include "redis/cluster/state.h"
 #include "redis/wire/session.h"
 
@@ -33,7 +34,8 @@ namespace holdfast::cluster {
 // The asynchronous commands of a slot share a queue. So do those of each net::CallScope.
 //
 // Lives on the cluster's strand, and only while it has commands.
-class SlotQueue final : public std::enable_shared_from_this<SlotQueue> {
+class SlotQueue final : public std::enable_shared_from_this<SlotQueue>,
+                        private net::PollSet::Asker {
  private:
   struct Entry;
 
@@ -80,6 +82,7 @@ class SlotQueue final : public std::enable_shared_from_this<SlotQueue> {
 
   std::uint16_t slot() const { return id_.first; }
 
+  void Ask() override;
   void Update();
 
   void SendWaiting();
@@ -105,7 +108,7 @@ class SlotQueue final : public std::enable_shared_from_this<SlotQueue> {
   // that a long queue is not sent again and again.
   std::size_t window_ = SIZE_MAX / 2;
   bool is_joining_in_vain_ = false;  // The node has rejected a command in a transaction.
-  bool is_gathering_ = false;        // Update() has been posted.
+  bool is_gathering_ = false;        // Ask() is due at the end of the turn.
   bool is_updating_ = false;
   std::string last_refusal_;  // For messages.
 };

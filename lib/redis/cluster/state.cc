@@ -115,10 +115,9 @@ std::optional<core::NodeAddress> ClusterState::NodeFor(std::uint16_t slot, bool 
   const core::Topology& topology = map->topology();
   const int owner = topology.OwnerOf(slot);
   if (owner == core::Topology::kNobody) return std::nullopt;
+  if (!or_replica) return *OwnerOf(slot);
   std::vector<int> choice = {owner};
-  if (or_replica) {
-    for (const int replica : topology.ReplicasOf(owner)) choice.push_back(replica);
-  }
+  choice.append_range(topology.ReplicasOf(owner));
   const int node = choice[turn++ % choice.size()];
   return topology.nodes()[static_cast<std::size_t>(node)].address;
 }

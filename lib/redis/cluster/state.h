@@ -84,6 +84,7 @@ using QueueId = std::pair<std::uint16_t, net::CallScope::Id>;  // A slot, and a 
 // Lives on one strand, `executor`.
 struct ClusterState : std::enable_shared_from_this<ClusterState> {
   asio::any_io_executor executor;
+  std::shared_ptr<net::PollSet> polls;
   RedisOptions options;
   std::shared_ptr<ClusterEndpoints> endpoints;
   std::shared_ptr<core::KnownCluster> known;

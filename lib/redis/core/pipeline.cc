@@ -11,13 +11,10 @@ void Pipeline::Command(Tag tag, std::span<const std::string_view> words, TimePoi
   tags_.push_back(tag);
 }
 
-void Pipeline::Append(std::string_view bytes, std::size_t commands, Tag tag, TimePoint deadline,
-                      std::size_t parts) {
-  outgoing_.append(bytes);
-  for (std::size_t i = 1; i <= commands; ++i) {
-    replies_.push_back({.deadline = deadline, .parts = i == commands ? parts : 1});
-    tags_.push_back(tag);
-  }
+void Pipeline::Add(const holdfast::Command& command, TimePoint deadline, std::size_t parts) {
+  command.AppendTo(outgoing_);
+  replies_.push_back({.deadline = deadline, .parts = parts});
+  tags_.push_back(0);
 }
 
 void Pipeline::Call(std::span<const Tag> tags, const ScriptCall& call, TimePoint deadline) {

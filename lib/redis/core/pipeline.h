@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/ring.h"
 #include "base/time.h"
+#include "holdfast/command.h"
 #include "redis/core/reply.h"
 #include "redis/core/resp.h"
 #include "redis/core/script_call.h"
@@ -56,10 +57,10 @@ class Pipeline {
   // Calls a script for one tag or several. For several, the reply has an answer for each tag, in
   // their order.
   void Call(std::span<const Tag> tags, const ScriptCall& call, TimePoint deadline);
-  // Appends `bytes`, which contain `commands` commands. `tag` gets a reply for each of them. The
-  // limits apply to each of the `parts` of the last reply.
-  void Append(std::string_view bytes, std::size_t commands, Tag tag, TimePoint deadline,
-              std::size_t parts = 1);
+  // Appends commands that only pushes answer.
+  void Append(std::string_view bytes) { outgoing_.append(bytes); }
+  // Appends a command with the tag 0. The limits apply to each of the `parts` of its reply.
+  void Add(const holdfast::Command& command, TimePoint deadline, std::size_t parts = 1);
 
   std::size_t unwritten() const { return outgoing_.size(); }  // In bytes.
 

@@ -147,11 +147,6 @@ std::size_t ReadWholeReply(std::string_view bytes, const ReplyLimits& limits, Re
 // Enough to recognise another protocol, e.g. "HTTP/1.1 400 Bad Request".
 constexpr std::size_t kStartBytes = 24;
 
-void AppendLength(std::string& out, char type, std::size_t length) {
-  std::array<char, kFrameBytes> text;
-  out.append(text.data(), WriteLength(text.data(), type, length));
-}
-
 std::string FirstLine(std::string_view bytes) {
   std::string text;
   for (const char c : bytes.substr(0, bytes.find_first_of("\r\n"))) {
@@ -215,13 +210,24 @@ void AppendCommand(std::string& out, std::span<const std::string_view> arguments
   AppendArguments(out, arguments);
 }
 
-void AppendCount(std::string& out, std::size_t arguments) { AppendLength(out, '*', arguments); }
+void AppendCount(std::string& out, std::size_t arguments) {
+  std::array<char, kFrameBytes> text;
+  const char* const end = WriteLength(text.data(), '*', arguments);
+  out.append(text.data(), static_cast<std::size_t>(end - text.data()));
+}
 
 void AppendArguments(std::string& out, std::span<const std::string_view> arguments) {
-  for (const std::string_view argument : arguments) {
-    AppendLength(out, '$', argument.size());
-    out.append(argument).append("\r\n");
-  }
+  const std::size_t size = out.size();
+  out.resize_and_overwrite(size + MostBytesOf(arguments), [&](char* begin, std::size_t) {
+    char* at = begin + size;
+    for (const std::string_view argument : arguments) {
+      at = WriteLength(at, '$', argument.size());
+      at = std::ranges::copy(argument, at).out;
+      *at++ = '\r';
+      *at++ = '\n';
+    }
+    return static_cast<std::size_t>(at - begin);
+  });
 }
 
 // Turns hiredis' callbacks into elements of a Reply. A callback must not throw and answers null to

@@ -33,6 +33,16 @@ void AppendArguments(std::string& out, std::span<const std::string_view> argumen
 inline constexpr std::size_t kFrameBytes = 32;
 inline constexpr std::size_t kLineEndBytes = 2;
 
+// Returns the room that AppendArguments() needs.
+inline std::size_t MostBytesOf(std::span<const std::string_view> arguments) {
+  constexpr std::size_t kAroundShortText = 8;  // "$999\r\n" and "\r\n".
+  std::size_t bytes = 0;
+  for (const std::string_view argument : arguments) {
+    bytes += argument.size() + (argument.size() < 1000 ? kAroundShortText : kFrameBytes);
+  }
+  return bytes;
+}
+
 // Writes the length of what follows, as "$40\r\n", into a buffer that has room for it. Returns
 // where the length ends there.
 inline char* WriteLength(char* at, char type, std::size_t length) {

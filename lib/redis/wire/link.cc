@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -35,6 +36,9 @@ constexpr core::milliseconds kLongestPushPause{10};
 // Large buffers are freed once they have been idle for a whole such period.
 constexpr core::milliseconds kBufferIdlePeriod{1'000};
 
+// How often a turn fills the buffer at most, so that a large reply does not hold up other work.
+constexpr int kMostReadsInTurn = 16;
+
 // The largest value of TCP_KEEPIDLE.
 constexpr std::int64_t kMaxKeepIdle = 32'767;
 
@@ -44,8 +48,9 @@ asio::error_code SetNumber(int socket, int level, int name, int value) {
 }
 
 // These return how many bytes were read or written. `error` may be would_block.
-std::size_t ReadSome(int socket, std::span<char> buffer, asio::error_code& error) {
-  const ssize_t size = recv(socket, buffer.data(), buffer.size(), MSG_DONTWAIT);
+std::size_t ReadSome(int socket, std::span<char> buffer, asio::error_code& error,
+                     bool sleeps = false) {
+  const ssize_t size = recv(socket, buffer.data(), buffer.size(), sleeps ? 0 : MSG_DONTWAIT);
   if (size < 0) error = net::LastError();
   if (size == 0) error = asio::error::eof;
   return static_cast<std::size_t>(std::max<ssize_t>(size, 0));
@@ -263,14 +268,37 @@ void Link::OnWritable() {
   if (Write(unwritten_)) Flush();
 }
 
-void Link::OnReadable() {
-  // During a pause, further pushes wait in the server, so that they cannot fill the memory here.
-  if (phase_ == Phase::kEnded || are_pushes_paused_) return;
-  asio::error_code error;
-  const std::size_t size = ReadSome(socket_.get(), received_, error);
-  if (error == asio::error::would_block) return;
-  if (error) return FailBroken(error);
-  OnBytes({received_.data(), size});
+bool Link::Read(bool sleeps) {
+  for (int reads = 0; reads < kMostReadsInTurn; ++reads) {
+    // During a pause, further pushes wait in the server, so that they cannot fill the memory here.
+    if (phase_ == Phase::kEnded || are_pushes_paused_) return reads > 0;
+    asio::error_code error;
+    const std::size_t size =
+        ReadSome(socket_.get(), received_, error, sleeps && reads == 0 && AllowSleeping());
+    if (error == asio::error::would_block || error == asio::error::interrupted) return reads > 0;
+    if (error) {
+      FailBroken(error);
+      break;
+    }
+    polls_->ForgetCachedTime();
+    if (const TimePoint asked_at = OldestRequest(); asked_at != core::kNever) {
+      shortest_round_trip_ = std::min(shortest_round_trip_, polls_->now() - asked_at);
+    }
+    OnBytes({received_.data(), size});
+    if (size < received_.size() || pipeline_.unanswered() == 0) break;
+  }
+  return true;
+}
+
+// Makes the socket a blocking one. All other reads and writes ask not to wait.
+bool Link::AllowSleeping() {
+  if (allows_sleeping_) return true;
+  const timeval limit = {.tv_sec = 0, .tv_usec = net::PollSet::kLongestDirectWait.count()};
+  int non_blocking = 0;
+  allows_sleeping_ =
+      setsockopt(socket_.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) == 0 &&
+      ioctl(socket_.get(), FIONBIO, &non_blocking) == 0;
+  return allows_sleeping_;
 }
 
 void Link::OnBytes(std::string_view bytes) {

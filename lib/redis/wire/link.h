@@ -100,6 +100,7 @@ class Link final : public core::LinkBase,
   std::string_view NextPiece();
   void PieceWritten();
   bool Write(std::string_view bytes);
+  bool AllowSleeping();
   void OnBytes(std::string_view bytes);
   void OnEncryptedBytes(std::string_view bytes);
   void FailIfTlsHasEnded();
@@ -120,10 +121,11 @@ class Link final : public core::LinkBase,
   void Close();
 
   // PollSet::Member
-  void OnReadable() override;
+  bool Read(bool sleeps) override;
   void OnWritable() override;
   void Flush() override;
   core::TimePoint OldestRequest() const override;
+  core::nanoseconds ShortestRoundTrip() const override { return shortest_round_trip_; }
 
   // core::Pipeline::Receiver
   void OnReply(core::Tag tag, core::ReplyView reply) override;
@@ -153,6 +155,8 @@ class Link final : public core::LinkBase,
   std::string_view unwritten_;     // The rest of a piece that the socket had no room for.
   bool has_received_ = false;      // The server has sent something, with TLS: within TLS.
   bool flush_scheduled_ = false;
+  bool allows_sleeping_ = false;  // A read without MSG_DONTWAIT sleeps for a short time.
+  core::nanoseconds shortest_round_trip_ = core::nanoseconds::max();
   bool overdue_ = false;  // A reply was overdue when the timer last fired.
   bool is_buffer_timer_set_ = false;
   core::TimePoint delivery_began_at_;

@@ -26,11 +26,17 @@ void AddRequest(const Request& request, const Session* session, CommandBatch& un
   for (const Command& command : request.commands) unit.Add(command);
 }
 
-CommandBatch MakeUnit(Request request, const Session* session) {
-  CommandBatch unit;
-  AddRequest(request, session, unit);
-  unit.deadline = request.deadline;
-  unit.waiter = std::move(request.waiter);
+CommandBatch MakeUnit(Request&& request, const Session* session) {
+  CommandBatch unit = {.deadline = request.deadline,
+                       .done = std::move(request.done),
+                       .parts_of_last_reply = request.parts_of_reply,
+                       .deleted_first = std::move(request.deleted_first),
+                       .results = request.results};
+  if (request.script) {
+    AddRequest(request, session, unit);
+  } else {
+    unit.commands = std::move(request.commands);
+  }
   return unit;
 }
 
@@ -41,8 +47,13 @@ SingleRouter::SingleRouter(const asio::any_io_executor& executor, const SessionO
   session_ = std::make_shared<Session>(executor, options, locator_, std::move(sink));
 }
 
-void SingleRouter::Execute(Request request) {
+void SingleRouter::Execute(Request&& request) {
   session_->Send(MakeUnit(std::move(request), session_.get()));
+}
+
+std::optional<std::string> SingleRouter::IdleOwnerOf(const std::vector<std::string>&) const {
+  if (!session_->is_idle()) return std::nullopt;
+  return session_->server();
 }
 
 void SingleRouter::LocateKeys(const std::vector<std::string>&, core::TimePoint deadline,

@@ -4,11 +4,12 @@
 
 #include <asio/any_io_executor.hpp>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/inlined_vector.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -23,16 +24,19 @@
 namespace holdfast::wire {
 
 // One command, or a transaction from MULTI to EXEC. No other commands are executed in between. A
-// Unit with a target; redirections of a cluster are followed.
+// unit (see CommandBatch) with a target; redirections of a cluster are followed.
 struct Request {
-  absl::InlinedVector<Command, 1> commands = {};
+  Commands commands = {};
   core::TimePoint deadline = {};
   std::string node = {};  // The target, as RoutedNode::address(); empty: the owner of the keys.
-  ReplyCallback waiter = {};
+  ReplyCallback done = {};
   net::CallScope::Id call = net::CallScope::current();
   std::size_t parts_of_reply = 1;  // For ReplyLimits::For().
   // For an EVALSHA that becomes an EVAL if the connection has not run this script yet.
   std::shared_ptr<const Script> script = {};
+  KeyList deleted_first = {};  // See CommandBatch.
+  // See CommandBatch. Only a router that takes_pipelines() accepts independent commands.
+  std::span<absl::StatusOr<Reply>> results = {};
 };
 
 struct RoutedNode {
@@ -52,11 +56,16 @@ enum class Outage { kNone, kPartial, kTotal };
 class Router : public core::Locator {
  public:
   virtual void Start() = 0;
-  virtual void Execute(Request request) = 0;
+  virtual void Execute(Request&& request) = 0;
+  // Whether independent commands would now fare the same as one request and as several.
+  virtual bool takes_pipelines() const { return false; }
 
   // Finds the server of these keys, for a separate connection. Without keys: any master.
   virtual void LocateKeys(const std::vector<std::string>& keys, core::TimePoint deadline,
                           Located done) = 0;
+  // Returns the name of that server if it is known, and no request is under way that a command on
+  // another connection could overtake.
+  virtual std::optional<std::string> IdleOwnerOf(const std::vector<std::string>& keys) const = 0;
   void Locate(core::TimePoint deadline, Located done) final {
     LocateKeys({}, deadline, std::move(done));
   }
@@ -85,7 +94,10 @@ class SingleRouter final : public Router {
                std::shared_ptr<core::Locator> locator, EventSink on_event);
 
   void Start() override { session_->Start(); }
-  void Execute(Request request) override;
+  void Execute(Request&& request) override;
+  // Without a connection, each command counts for `max_queued`.
+  bool takes_pipelines() const override { return session_->is_ready(); }
+  std::optional<std::string> IdleOwnerOf(const std::vector<std::string>& keys) const override;
   void LocateKeys(const std::vector<std::string>& keys, core::TimePoint deadline,
                   Located done) override;
   void Nodes(core::TimePoint deadline, Listed done) override;
@@ -110,7 +122,7 @@ class SingleRouter final : public Router {
 // These add the request's commands to a unit, or make a unit of it. `session` is the one that will
 // send the unit, or null if that is unknown.
 void AddRequest(const Request& request, const Session* session, CommandBatch& unit);
-CommandBatch MakeUnit(Request request, const Session* session = nullptr);
+CommandBatch MakeUnit(Request&& request, const Session* session = nullptr);
 
 // Turns an EVALSHA of `script` into an EVAL.
 Command WithText(const Command& by_digest, const Script& script);

@@ -68,15 +68,14 @@ absl::StatusOr<core::GroupView> GroupViewOf(const std::string& sentinel,
 
 // The commands only read, so they are sent once more if an idle connection breaks under them.
 void SendWithOneRepeat(const std::shared_ptr<Session>& session, CommandBatch batch) {
-  CommandBatch first = {
-      .bytes = batch.bytes, .commands = batch.commands, .deadline = batch.deadline};
-  first.waiter.done = [weak = std::weak_ptr(session),
-                       again = std::move(batch)](absl::StatusOr<Replies> replies) mutable {
+  CommandBatch first = {.commands = batch.commands, .deadline = batch.deadline};
+  first.done = [weak = std::weak_ptr(session),
+                again = std::move(batch)](absl::StatusOr<Replies> replies) mutable {
     const auto alive = weak.lock();
     const bool broke =
         absl::IsUnavailable(replies.status()) && MayHaveBeenExecuted(replies.status());
     if (alive && broke) return alive->Send(std::move(again));
-    again.waiter.done(std::move(replies));
+    again.done(std::move(replies));
   };
   session->Send(std::move(first));
 }
@@ -101,8 +100,8 @@ class SentinelLocator final : public core::MasterLocator {
                    Answered done) override {
     if (sessions_.empty()) Connect();
     CommandBatch batch = AskForGroup(name(), counts, deadline);
-    batch.waiter.done = [sentinel = endpoints_[index].name(),
-                         done = std::move(done)](const absl::StatusOr<Replies>& replies) mutable {
+    batch.done = [sentinel = endpoints_[index].name(),
+                  done = std::move(done)](const absl::StatusOr<Replies>& replies) mutable {
       done(GroupViewOf(sentinel, replies));
     };
     SendWithOneRepeat(sessions_[index], std::move(batch));

@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <asio/post.hpp>
+#include <ranges>
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "base/assert.h"
-#include "base/status.h"
 #include "base/text.h"
 #include "redis/core/errors.h"
 #include "redis/core/reply.h"
@@ -31,33 +30,50 @@ constexpr core::milliseconds kIdleTime{10};
 // A program may make up new scripts forever, and newer servers keep only 500 of them.
 constexpr std::size_t kMostScripts = 250;
 
-// Turns the only reply into the result for the user: an error reply becomes a status.
-absl::StatusOr<Reply> OnlyReplyOf(absl::StatusOr<Replies> replies) {
-  RETURN_IF_ERROR(replies.ok() ? replies->front().status() : replies.status());
-  return std::move(replies->front());
-}
+// What is left of a unit that is to fail.
+struct FailedUnit {
+  template <class Unit>
+  explicit FailedUnit(Unit& unit)
+      : done(std::move(unit.done)), results(std::exchange(unit.results, {})) {}
 
-// Takes the waiters whose time is over.
+  void Tell(const absl::Status& error) {
+    std::ranges::fill(results, error);
+    if (done) done(error);
+  }
+
+  ReplyCallback done;
+  std::span<absl::StatusOr<Reply>> results;
+};
+
+// Takes the callbacks of the units whose time is over.
 template <class Units>
-std::vector<ReplyCallback> TakeLate(Units& units, TimePoint now) {
-  std::vector<ReplyCallback> late;
+std::vector<FailedUnit> TakeLate(Units& units, TimePoint now) {
+  std::vector<FailedUnit> late;
   for (auto& unit : units) {
-    if (unit.waiter && unit.deadline <= now) late.push_back(std::exchange(unit.waiter, {}));
+    if (unit.done && unit.deadline <= now) late.emplace_back(unit);
   }
   return late;
 }
 
+// A server refuses a whole DEL if its ACL denies one key, or if the keys are in several slots, for
+// which a proxy may have the code ERR.
+bool MayAcceptFewerKeys(const Reply& reply) {
+  const std::string_view error = reply.is_error() ? reply.text() : "";
+  if (error.contains("'del'") || core::LacksCommand(error)) return false;
+  return core::IsDenial(error) || error.starts_with("CROSSSLOT") || error.starts_with("ERR");
+}
+
+CommandBatch DeleteOf(std::string_view key, TimePoint deadline) {
+  CommandBatch unit = {.deadline = deadline, .done = [](const absl::StatusOr<Replies>&) {}};
+  unit.Add({"DEL", key});
+  return unit;
+}
+
 }  // namespace
 
-ReplyCallback ForReplies(const asio::any_io_executor& strand, ReplyCallback waiter) {
-  if (!waiter.one) return waiter;
-  ReplyCallback made;
-  made.done = [strand, one = std::move(waiter.one)](absl::StatusOr<Replies> replies) mutable {
-    asio::post(strand, [one = std::move(one), reply = OnlyReplyOf(std::move(replies))]() mutable {
-      one(std::move(reply));
-    });
-  };
-  return made;
+absl::StatusOr<Reply> ResultOf(Reply reply) {
+  if (reply.is_error()) return reply.status();
+  return reply;
 }
 
 Session::Session(const asio::any_io_executor& executor, SessionOptions options,
@@ -109,21 +125,21 @@ void Session::SetReady() {
   changing_server_ = false;
   retries_ = 0;
   scripts_.clear();
+  joins_deletes_ = true;
   last_reply_ = net::Now();
   Notify(Kind::kReady);
   SchedulePing();
   if (!queue_.empty()) link_->ScheduleFlush();
 }
 
-void Session::Send(CommandBatch unit) {
-  core::Assert(unit.commands > 0, "a unit has a command");
-  core::Assert((unit.waiter.done == nullptr) != (unit.waiter.one == nullptr),
-               "a unit has one callback");
-  if (unit.waiter.one) core::Assert(unit.commands == 1, "`one` is for a single command");
+void Session::Send(CommandBatch&& unit) {
+  core::Assert(!unit.commands.empty(), "a unit has a command");
+  core::Assert(static_cast<bool>(unit.done), "a unit has a callback");
+  core::Assert(unit.results.empty() || unit.results.size() == unit.commands.size(),
+               "each command has a place for its result, or none has");
   const absl::Status refusal = Refusal();
   if (!refusal.ok()) {
-    asio::post(executor_, [this, self = shared_from_this(), waiter = std::move(unit.waiter),
-                           refusal]() mutable { Answer(std::move(waiter), refusal); });
+    asio::post(executor_, [failed = FailedUnit(unit), refusal]() mutable { failed.Tell(refusal); });
     return;
   }
   WatchDeadline(unit.deadline);
@@ -153,15 +169,70 @@ void Session::BeforeWrite() {
   // A process that was frozen has not read the end of its idle connection yet.
   if (now >= last_write_ + kIdleTime && link_->IsClosedByPeer()) return;
   last_write_ = now;
-  core::Pipeline& pipeline = link_->pipeline();
   const TimePoint due = now + options_.link.command_timeout;
-  while (!queue_.empty() && pipeline.unwritten() < kWriteBytes) {
-    CommandBatch& unit = queue_.front();
-    pipeline.Append(unit.bytes, unit.commands, 0, due, unit.parts_of_last_reply);
-    sent_.push_back(
-        {unit.commands, unit.deadline, std::move(unit.waiter), std::move(unit.scripts), {}});
+  std::size_t units = CountUnitsToWrite();
+  WriteDeletes(units, due);
+  for (; units > 0; --units) {
+    Write(queue_.front(), due);
     queue_.pop_front();
   }
+}
+
+std::size_t Session::CountUnitsToWrite() const {
+  std::size_t units = 0;
+  std::size_t bytes = link_->pipeline().unwritten();
+  for (const CommandBatch& unit : queue_) {
+    if (bytes >= kWriteBytes) break;
+    for (const Command& command : unit.commands) bytes += command.encoded_size();
+    ++units;
+  }
+  return units;
+}
+
+// Deletes the keys of the first `units` in the queue, in front of them all.
+void Session::WriteDeletes(std::size_t units, TimePoint due) {
+  Command joined;
+  for (const CommandBatch& unit : queue_ | std::views::take(units)) {
+    for (const std::string& key : unit.deleted_first) {
+      if (!joins_deletes_) {
+        CommandBatch alone = DeleteOf(key, due);
+        Write(alone, due);
+      } else if (joined.empty()) {
+        joined = {"DEL", key};
+      } else {
+        joined.Add(key);
+      }
+    }
+  }
+  if (joined.empty()) return;
+  link_->pipeline().Add(joined, due);
+  auto done = [this, joined = std::move(joined)](const absl::StatusOr<Replies>& replies) {
+    const bool has_several_keys = joined.size() > 2;
+    if (has_several_keys && replies.ok() && MayAcceptFewerKeys(replies->front()))
+      RepeatDelete(joined);
+  };
+  sent_.push_back({.missing_replies = 1, .deadline = due, .done = std::move(done)});
+}
+
+// These DELs come after their units, which is better than none.
+void Session::RepeatDelete(const Command& joined) {
+  joins_deletes_ = false;
+  const TimePoint deadline = net::Now() + options_.link.command_timeout;
+  for (const std::string_view key : joined.words() | std::views::drop(1)) {
+    Send(DeleteOf(key, deadline));
+  }
+}
+
+void Session::Write(CommandBatch& unit, TimePoint due) {
+  for (const Command& command : unit.commands) {
+    const bool is_last = &command == &unit.commands.back();
+    link_->pipeline().Add(command, due, is_last ? unit.parts_of_last_reply : 1);
+  }
+  sent_.push_back({.missing_replies = unit.commands.size(),
+                   .deadline = unit.deadline,
+                   .done = std::move(unit.done),
+                   .scripts = std::move(unit.scripts),
+                   .results = unit.results});
 }
 
 void Session::OnReply(core::Tag, core::ReplyView reply) {
@@ -171,14 +242,19 @@ void Session::OnReply(core::Tag, core::ReplyView reply) {
   core::Assert(state() == State::kReady, "only a ready session gets replies to units");
   core::Assert(!sent_.empty(), "each reply belongs to a sent unit");
   SentUnit& sent = sent_.front();
-  sent.replies.push_back(detail::ReplyAccess::Copy(reply));
+  if (sent.results.empty()) {
+    sent.replies.push_back(detail::ReplyAccess::Copy(reply));
+  } else {
+    sent.results.front() = ResultOf(detail::ReplyAccess::Copy(reply));
+    sent.results = sent.results.subspan(1);
+  }
   if (options_.ping_interval.count() > 0) last_reply_ = net::Now();
-  if (sent.replies.size() < sent.commands) return;
+  if (--sent.missing_replies > 0) return;
   if (!sent.scripts.empty()) NoteScripts(std::move(sent.scripts), sent.replies.back());
-  ReplyCallback waiter = std::move(sent.waiter);
-  Replies replies = std::move(sent.replies);
+  ReplyCallback done = std::move(sent.done);
+  absl::StatusOr<Replies> replies = std::move(sent.replies);
   sent_.pop_front();
-  if (waiter) Answer(std::move(waiter), std::move(replies));
+  if (done) done(std::move(replies));
   EndIfDrained();
   LeaveIfDrained();
 }
@@ -221,31 +297,6 @@ void Session::LeaveIfDrained() {
   ApplyDecision(decision);
 }
 
-void Session::Answer(ReplyCallback waiter, absl::StatusOr<Replies> replies) {
-  if (waiter.done) return waiter.done(std::move(replies));
-  core::Assert(waiter.one != nullptr, "a unit is answered once");
-  if (answered_.empty()) ScheduleDelivery();
-  absl::StatusOr<Reply> reply = OnlyReplyOf(std::move(replies));
-  if (!reply.ok() && !options_.expects_cluster) reply = detail::WithClusterAdvice(reply.status());
-  answered_.push_back({std::move(waiter.one), std::move(reply)});
-}
-
-void Session::ScheduleDelivery() {
-  asio::post(executor_, [this, self = shared_from_this()] { DeliverAnswers(); });
-}
-
-void Session::DeliverAnswers() {
-  // An exception of a user's handler goes to the caller of the executor's run(). The other handlers
-  // are called later.
-  const absl::Cleanup deliver_rest = [this] {
-    if (!answered_.empty()) ScheduleDelivery();
-  };
-  while (!answered_.empty()) {
-    Answered next = answered_.pop_front();
-    next.one(std::move(next.reply));
-  }
-}
-
 void Session::OnFailure(absl::Status error) {
   leaving_.reset();
   reconnecting_ = options_.awaits_reconnect && is_ready();
@@ -285,7 +336,7 @@ void Session::Quit() {
 void Session::EndIfDrained() {
   if (!quitting_ || !queue_.empty()) return;
   for (const SentUnit& sent : sent_) {
-    if (sent.waiter) return;  // Units without a waiter ran out of time.
+    if (sent.done) return;  // Units without a callback ran out of time.
   }
   End(absl::CancelledError("the client was told to quit"));
 }
@@ -309,26 +360,24 @@ void Session::End(absl::Status status) {
 
 void Session::FailSent(const absl::Status& status) {
   const absl::Status error = MayBeExecuted(status.code(), std::string(status.message()));
-  for (SentUnit& sent : std::exchange(sent_, {})) {
-    if (sent.waiter) Answer(std::move(sent.waiter), error);
-  }
+  for (SentUnit& sent : std::exchange(sent_, {})) FailedUnit(sent).Tell(error);
 }
 
 void Session::FailQueued(const absl::Status& status) {
   const absl::Status error = NotSent(status);
-  for (CommandBatch& unit : std::exchange(queue_, {})) Answer(std::move(unit.waiter), error);
+  for (CommandBatch& unit : std::exchange(queue_, {})) FailedUnit(unit).Tell(error);
 }
 
 void Session::OnDeadline() {
   const TimePoint now = net::Now();
-  std::vector<ReplyCallback> unsent = TakeLate(queue_, now);
-  std::erase_if(queue_, [](const CommandBatch& unit) { return !unit.waiter; });
-  for (ReplyCallback& waiter : unsent) Answer(std::move(waiter), NotSentInTime());
+  std::vector<FailedUnit> unsent = TakeLate(queue_, now);
+  std::erase_if(queue_, [](const CommandBatch& unit) { return !unit.done; });
+  for (FailedUnit& unit : unsent) unit.Tell(NotSentInTime());
   // Timed-out units stay in `sent_`, so that their late replies are not matched to other units.
-  for (ReplyCallback& waiter : TakeLate(sent_, now)) Answer(std::move(waiter), NoAnswerInTime());
+  for (FailedUnit& unit : TakeLate(sent_, now)) unit.Tell(NoAnswerInTime());
   for (const CommandBatch& unit : queue_) WatchDeadline(unit.deadline);
   for (const SentUnit& sent : sent_) {
-    if (sent.waiter) WatchDeadline(sent.deadline);
+    if (sent.done) WatchDeadline(sent.deadline);
   }
   EndIfDrained();
 }
@@ -360,7 +409,7 @@ void Session::OnPingTime() {
     CommandBatch ping;
     ping.Add("PING");
     ping.deadline = now + options_.link.command_timeout;
-    ping.waiter.done = [](const absl::StatusOr<Replies>&) {};  // The link watches for the reply.
+    ping.done = [](const absl::StatusOr<Replies>&) {};  // The link watches for the reply.
     Send(std::move(ping));
   }
   SchedulePing();

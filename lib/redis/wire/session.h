@@ -9,18 +9,20 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "base/ring.h"
 #include "base/time.h"
 #include "holdfast/command.h"
+#include "holdfast/detail/completion.h"
+#include "holdfast/detail/recycled.h"
 #include "holdfast/redis_options.h"
 #include "holdfast/reply.h"
 #include "redis/core/errors.h"
@@ -28,39 +30,34 @@
 
 namespace holdfast::wire {
 
+using Commands = absl::InlinedVector<Command, 1>;
+using KeyList = absl::InlinedVector<std::string, 1>;
 using Replies = absl::InlinedVector<Reply, 1>;
 
-// The callback for the result of a CommandBatch. One of the two functions is set, and is called
-// once, on the strand, never inside the call that sends the unit.
-struct ReplyCallback {
-  // `done` gets either a reply for each command, including error replies, or a status as described
-  // in holdfast/redis_errors.h.
-  absl::AnyInvocable<void(absl::StatusOr<Replies>)> done = {};
-  // For a user's handler of a single command. An error reply becomes a status. The handlers of all
-  // replies that were read together are called from one posted handler, outside of the library's
-  // own work.
-  absl::AnyInvocable<void(absl::StatusOr<Reply>)> one = {};
-
-  explicit operator bool() const { return done || one; }
-};
-
-// Turns `waiter` into one with `done`, for code that has to see the replies before the user does.
-ReplyCallback ForReplies(const asio::any_io_executor& strand, ReplyCallback waiter);
+// Is called once, on the strand, never inside the call that sends the commands. It gets either a
+// reply for each command, including error replies, or a status as described in
+// holdfast/redis_errors.h. It runs inside the library's work, so it must not throw.
+using ReplyCallback = detail::Completion<absl::StatusOr<Replies>>;
 
 // A *unit*: commands that are sent together, without other commands in between.
 struct CommandBatch {
-  void Add(const Command& command) {
-    command.AppendTo(bytes);
-    ++commands;
-  }
+  void Add(Command command) { commands.push_back(std::move(command)); }
 
-  std::string bytes = {};
-  std::size_t commands = 0;
+  Commands commands = {};
   core::TimePoint deadline = {};
-  ReplyCallback waiter = {};
+  ReplyCallback done = {};
   std::size_t parts_of_last_reply = 1;    // For ReplyLimits::For().
   std::vector<std::string> scripts = {};  // The digests of those that it runs, for HasScript().
+  // Keys that are deleted before the commands run, if the server allows it. One DEL serves all
+  // units that are written together.
+  KeyList deleted_first = {};
+  // If the commands are independent, a place for the result of each. Those that were answered then
+  // keep their replies when the others fail, and `done` gets none. It must live until then.
+  std::span<absl::StatusOr<Reply>> results = {};
 };
+
+// Turns a reply into the result for the user: an error reply becomes a status.
+absl::StatusOr<Reply> ResultOf(Reply reply);
 
 // Is notified of connection events, on the strand. It may read the state of the session, but must
 // not change it. That is not asserted, because it would need a check in every function.
@@ -80,10 +77,15 @@ class Session final : public ReconnectLoop {
 
   void Start() { Connect(); }
 
-  void Send(CommandBatch unit);
+  void Send(CommandBatch&& unit);
 
   // Whether the present connection has run the script with this digest.
   bool HasScript(const std::string& sha1) const { return is_ready() && scripts_.contains(sha1); }
+
+  // Whether the connection is ready, and all units have been answered.
+  bool is_idle() const { return is_ready() && queue_.empty() && sent_.empty() && !leaving_; }
+
+  const std::string& server() const { return server_; }  // Its name, once it has been located.
 
   // Takes no further units, and ends once the last unit was answered, failed, or ran out of time.
   void Quit();
@@ -116,9 +118,10 @@ class Session final : public ReconnectLoop {
   void FailQueued(const absl::Status& status);
   void EndIfDrained();
 
-  void Answer(ReplyCallback waiter, absl::StatusOr<Replies> replies);
-  void ScheduleDelivery();
-  void DeliverAnswers();
+  std::size_t CountUnitsToWrite() const;
+  void WriteDeletes(std::size_t units, core::TimePoint due);
+  void RepeatDelete(const Command& joined);
+  void Write(CommandBatch& unit, core::TimePoint due);
 
   void SchedulePing();
   void OnPingTime();
@@ -137,16 +140,15 @@ class Session final : public ReconnectLoop {
   void OnReply(core::Tag tag, core::ReplyView reply) override;
 
   struct SentUnit {
-    std::size_t commands = 1;
+    std::size_t missing_replies = 0;
     core::TimePoint deadline;
-    ReplyCallback waiter;  // Empty once it was called.
-    std::vector<std::string> scripts;
-    Replies replies;
+    ReplyCallback done;  // Empty once it was called.
+    std::vector<std::string> scripts = {};
+    std::span<absl::StatusOr<Reply>> results = {};  // Only those that are still missing.
+    Replies replies = {};
   };
-  struct Answered {
-    absl::AnyInvocable<void(absl::StatusOr<Reply>)> one = {};
-    absl::StatusOr<Reply> reply;
-  };
+  template <class Unit>
+  using Units = std::deque<Unit, detail::RecyclingAllocator<Unit>>;
 
   const EventSink on_event_;
 
@@ -156,10 +158,10 @@ class Session final : public ReconnectLoop {
   core::SearchForMaster search_;
   std::vector<std::string> replicas_;  // The addresses at which this attempt has met replicas.
   std::optional<ReconnectDecision> leaving_;  // Set while the last replies are awaited.
-  bool changing_server_ = false;    // From leaving the server to the end of the next attempt.
-  std::deque<CommandBatch> queue_;  // Not yet passed to the link.
-  std::deque<SentUnit> sent_;       // Passed to the present link, and not fully answered.
-  core::Ring<Answered> answered_;   // DeliverAnswers() is scheduled while there are any.
+  bool changing_server_ = false;  // From leaving the server to the end of the next attempt.
+  Units<CommandBatch> queue_;     // Not yet passed to the link.
+  Units<SentUnit> sent_;          // Passed to the present link, and not fully answered.
+  bool joins_deletes_ = true;     // The present server has not refused a DEL with several keys.
   absl::flat_hash_set<std::string> scripts_;  // See HasScript().
   core::TimePoint last_reply_;
   core::TimePoint last_write_;

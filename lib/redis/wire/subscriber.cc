@@ -153,7 +153,7 @@ void Subscriber::Close() {
 
 void Subscriber::BeforeWrite() {
   if (state() != State::kReady || subscriptions_.idle()) return;
-  link_->pipeline().Append(subscriptions_.TakeCommands(net::Now()), 0, 0, core::kNever);
+  link_->pipeline().Append(subscriptions_.TakeCommands(net::Now()));
   WatchDeadline(subscriptions_.quiet_since() + options_.link.command_timeout);
 }
 

@@ -48,14 +48,14 @@ TEST(SlotOfCommandTest, AnErrorIsFitToBeShown) {
 TEST(ReadOnlyTest, IsWhatReplicasExecute) {
   for (const std::string line : {"GET a", "mget a b", "EXISTS a", "XREAD STREAMS s 0", "ZUNION 1 a",
                                  "EVAL_RO s 1 a", "OBJECT FREQ a", "SORT_RO a", "TOUCH a"}) {
-    EXPECT_TRUE(IsReadOnly(WordsOf(line))) << line;
+    EXPECT_TRUE(TraitsOf(WordsOf(line)).is_read_only) << line;
   }
   for (const std::string line : {"SET a v", "GETEX a", "GETDEL a", "SORT a", "EVAL s 1 a", "SPOP a",
                                  "XREADGROUP GROUP g c STREAMS s >", "XGROUP CREATE s g $", "PING",
                                  "OBJECT", "NEVER-HEARD a", "BITFIELD a GET u8 0"}) {
-    EXPECT_FALSE(IsReadOnly(WordsOf(line))) << line;
+    EXPECT_FALSE(TraitsOf(WordsOf(line)).is_read_only) << line;
   }
-  EXPECT_FALSE(IsReadOnly({}));
+  EXPECT_FALSE(TraitsOf({}).is_read_only);
 }
 
 TEST(SharedConnectionTest, RefusesWhatWouldChangeIt) {

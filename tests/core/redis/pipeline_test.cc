@@ -32,7 +32,12 @@ class Recorder : public Pipeline::Receiver {
 class PipelineTest : public ::testing::Test {
  protected:
   void Push(std::string_view command, Tag tag, TimePoint deadline = kNever) {
-    pipeline_.Append(command, 1, tag, deadline);
+    pipeline_.Command(tag, {&command, 1}, deadline);
+  }
+  static std::string Bytes(std::string_view command) {
+    std::string bytes;
+    AppendCommand(bytes, {&command, 1});
+    return bytes;
   }
   void Call(std::initializer_list<Tag> tags, TimePoint deadline = kNever) {
     CallOn(pipeline_, tags, deadline);
@@ -111,7 +116,7 @@ TEST_F(PipelineBuffersTest, FreeingThemLosesNoByteAndNoCommand) {
   EXPECT_TRUE(Receive("t\r\n"));
   Push("second", 3);
   EXPECT_TRUE(pipeline_.FreeIdleBuffers());
-  EXPECT_EQ(pipeline_.StartWrite(), "second");
+  EXPECT_EQ(pipeline_.StartWrite(), Bytes("second"));
   EXPECT_TRUE(Receive("+ok\r\n"));
   EXPECT_THAT(recorder_.heard, ElementsAre("2 +part", "3 +ok"));
 }
@@ -120,17 +125,17 @@ TEST_F(PipelineTest, WritesInOnePieceWhatWasPushed) {
   EXPECT_EQ(pipeline_.StartWrite(), "");
   Push("one ", 1);
   Push("two", 2);
-  EXPECT_EQ(pipeline_.StartWrite(), "one two");
+  EXPECT_EQ(pipeline_.StartWrite(), Bytes("one ") + Bytes("two"));
 }
 
 TEST_F(PipelineTest, WhatIsPushedDuringAWriteWaitsForTheNext) {
   Push("first", 1);
   const std::string_view first = pipeline_.StartWrite();
   Push(std::string(10'000, 'x'), 2);
-  EXPECT_EQ(first, "first") << "the bytes under way must not move";
+  EXPECT_EQ(first, Bytes("first")) << "the bytes under way must not move";
   EXPECT_EQ(pipeline_.StartWrite(), "") << "one write at a time";
   pipeline_.FinishWrite();
-  EXPECT_EQ(pipeline_.StartWrite(), std::string(10'000, 'x'));
+  EXPECT_EQ(pipeline_.StartWrite(), Bytes(std::string(10'000, 'x')));
   pipeline_.FinishWrite();
   EXPECT_EQ(pipeline_.StartWrite(), "");
 }
@@ -165,7 +170,7 @@ TEST_F(PipelineTest, BrokenStreamIsAProtocolErrorBehindTheRepliesBeforeIt) {
 
 TEST_F(PipelineTest, LimitsHoldForTheStream) {
   Pipeline small(ReplyLimits{.bytes = 10, .elements = 2});
-  small.Append("PING", 1, 1, kNever);
+  small.Add("PING", kNever);
   EXPECT_FALSE(small.Receive("*3\r\n", recorder_));
   EXPECT_THAT(small.error(), HasSubstr("an array of 3 elements"));
 }
@@ -221,7 +226,8 @@ TEST_F(PipelineTest, CallsKeepTheirPlaceAmongOtherCommands) {
   Call({2});
   Push("PING ", 3);
   Call({4, 5});
-  EXPECT_EQ(pipeline_.StartWrite(), "PING " + std::string(kCall) + "PING " + std::string(kCall));
+  EXPECT_EQ(pipeline_.StartWrite(),
+            Bytes("PING ") + std::string(kCall) + Bytes("PING ") + std::string(kCall));
   EXPECT_TRUE(Receive("+1\r\n*1\r\n+2\r\n+3\r\n*2\r\n+4\r\n+5\r\n"));
   EXPECT_THAT(recorder_.heard, ElementsAre("1 +1", "2 [+2]", "3 +3", "4 +4", "5 +5"));
 }
@@ -351,7 +357,7 @@ TEST_F(PipelineTest, ReceiverMayAbandonWhileTheTagsOfACallAreAnswered) {
       if (tag == 1) pipeline.Abandon(recorder);
     };
     CallOn(pipeline, {1, 2, 3}, kNow);
-    pipeline.Append("PING", 1, 4, kNow);
+    pipeline.Command(4, std::array<std::string_view, 1>{"PING"}, kNow);
     EXPECT_TRUE(pipeline.Receive(reply, recorder));
     EXPECT_THAT(told, ElementsAre(1, 2, 3, 4)) << reply;
     EXPECT_THAT(recorder.heard,

@@ -1,4 +1,6 @@
 // A write that comes while GetOrCompute computes wins over the computed value.
+#include "cache/claim.h"
+#include "redis/core/slots.h"
 #include "server/cache/harness.h"
 #include "server/redis/cluster/client.h"
 
@@ -84,6 +86,19 @@ class CacheLaterWriteTest : public CacheTest {
     const auto redis =
         Must(BlockingRedis::Create({.url = server_.url("app:pw@"), .command_timeout = kPatience}));
     return Must(BlockingCache::Create(locks_, redis, {.prefix = "p:"}));
+  }
+
+  // Starts a Set of each key in one handler, so that they are written together.
+  static void SetTogether(const BlockingCache& cache, const std::vector<std::string>& keys) {
+    ASSERT_THAT(cache.Ping(), IsOk());
+    std::atomic<std::size_t> ended = 0;
+    asio::post(cache.async().get_executor(), [&] {
+      for (const std::string& key : keys) {
+        cache.async().Set(key, "stale", {}, [&](const absl::StatusOr<bool>&) { ++ended; });
+      }
+    });
+    ASSERT_TRUE(Eventually([&] { return ended == keys.size(); }));
+    ASSERT_THAT(cache.Ping(), IsOk());
   }
 
   std::vector<std::string> RawKeys() {
@@ -196,6 +211,98 @@ TEST_F(CacheLaterWriteTest, SetSendsAllBeforeItsFirstReply) {
     proxy.Thaw();
   });
   EXPECT_EQ(Stored("p:a"), "new");
+}
+
+TEST_F(CacheLaterWriteTest, WritesOfOneTurnShareTheirDelAndWin) {
+  Must(cache_.Set("b", "stale", {.ttl = kLong / 2}));
+  ComputeOld(computing_, "b", [&] {
+    const int before = server_.CallsOf("del");
+    SetTogether(cache_, {"a", "b", "c"});
+    EXPECT_EQ(server_.CallsOf("del"), before + 1);
+  });
+  EXPECT_EQ(Stored("p:b"), "stale");
+}
+
+TEST_F(CacheLaterWriteTest, AWriteWinsBesideOneWhoseClaimIsDenied) {
+  const BlockingCache writing = CacheOfUser({"~p:a", "~p:b*", "+@all"});
+  for (const char* const time : {"at the first denial", "after it"}) {
+    Must(cache_.Set("b", "stale", {.ttl = kLong / 2}));
+    ComputeOld(computing_, "b", [&] { SetTogether(writing, {"a", "b"}); });
+    EXPECT_EQ(Stored("p:b"), "stale") << time;
+  }
+}
+
+TEST_F(CacheLaterWriteTest, WritesOfOneTurnWinOnAClusterThatIsReachedAsOneServer) {
+  RedisCluster cluster(1, 0);
+  const auto computing = Must(BlockingCache::Create(locks_, NewRedis(cluster), {.prefix = "p:"}));
+  const BlockingCache writing = NewCache(cluster[0]);
+  Must(writing.Set("b", "stale", {.ttl = kLong / 2}));
+  ComputeOld(computing, "b", [&] { SetTogether(writing, {"a", "b"}); });
+  EXPECT_EQ(Show(writing.Get("b")), "'stale'");
+}
+
+TEST_F(CacheLaterWriteTest, WritesThatAreJoinedInASlotWin) {
+  RedisCluster cluster(2, 0);
+  const auto computing = Must(BlockingCache::Create(locks_, NewRedis(cluster), {.prefix = "{p}"}));
+  const auto writing = Must(BlockingCache::Create(NewRedis(cluster), {.prefix = "{p}"}));
+  Must(writing.Set("b", "stale", {.ttl = kLong / 2}));
+  ComputeOld(computing, "b", [&] { SetTogether(writing, {"a", "b", "c"}); });
+  EXPECT_EQ(Show(writing.Get("b")), "'stale'");
+}
+
+TEST_F(CacheLaterWriteTest, AWriteWinsWhileItsKeyAndItsClaimAreOnDifferentNodes) {
+  RedisCluster cluster(2, 0);
+  const auto computing = Must(BlockingCache::Create(locks_, NewRedis(cluster), {.prefix = "p:"}));
+  const auto writing = Must(BlockingCache::Create(NewRedis(cluster), {.prefix = "p:"}));
+  const int slot = SlotOf("p:a");
+  for (const std::string& moved :
+       {detail::ClaimOf("p:a", detail::kComputeClaim), std::string("p:a")}) {
+    const int from = cluster.MasterOf(slot);
+    const int to = 1 - from;
+    Must(writing.Set("a", "stale", {.ttl = kLong / 2}));
+    ComputeOld(computing, "a", [&] {
+      cluster.BeginMigration(slot, from, to);
+      const std::string port = std::to_string(cluster[to].port());
+      EXPECT_EQ(cluster[from].Command({"MIGRATE", "127.0.0.1", port, moved, "0", "60000"}), "OK");
+      EXPECT_THAT(writing.Set("a", "stale"), Yields(true));
+      cluster.MoveKeys(slot, from, to);
+      cluster.EndMigration(slot, from, to);
+    });
+    EXPECT_EQ(Show(writing.Get("a")), "'stale'") << moved << " had moved";
+  }
+}
+
+TEST_F(CacheLaterWriteTest, JoinedWritesWinWhileOnlyTheClaimIsLeftOnItsNode) {
+  RedisCluster cluster(2, 0);
+  const auto computing = Must(BlockingCache::Create(locks_, NewRedis(cluster), {.prefix = "{p}"}));
+  const auto writing = Must(BlockingCache::Create(NewRedis(cluster), {.prefix = "{p}"}));
+  const int slot = SlotOf("{p}");
+  const int from = cluster.MasterOf(slot);
+  const int to = 1 - from;
+  Must(writing.Set("a", "stale", {.ttl = kLong / 2}));
+  ComputeOld(computing, "a", [&] {
+    cluster.BeginMigration(slot, from, to);
+    const std::string port = std::to_string(cluster[to].port());
+    EXPECT_EQ(cluster[from].Command({"MIGRATE", "127.0.0.1", port, "{p}a", "0", "60000"}), "OK");
+    SetTogether(writing, {"a", "b"});
+    cluster.MoveKeys(slot, from, to);
+    cluster.EndMigration(slot, from, to);
+  });
+  EXPECT_EQ(Show(writing.Get("a")), "'stale'");
+}
+
+// Processes of all versions must agree on the name.
+TEST(ClaimTest, EndsWithTheFirstLettersThatPutItIntoTheSlotOfItsKey) {
+  for (int i = 0; i < 200; ++i) {
+    const std::string key = "p:" + std::to_string(i);
+    std::string claim = key + ":holdfast-compute:@@@@";
+    for (int number = 1; core::SlotOf(claim) != core::SlotOf(key); ++number) {
+      for (int at = 0; at < 4; ++at) {
+        claim[claim.size() - 4 + at] = static_cast<char>('@' + ((number >> (4 * at)) & 15));
+      }
+    }
+    ASSERT_EQ(detail::ClaimOf(key, detail::kComputeClaim), claim);
+  }
 }
 
 TEST_F(CacheLaterWriteTest, WritesKeepTheirOrderOnAServerThatKnowsNoScript) {

@@ -90,15 +90,73 @@ TEST_F(RedisWatchTest, WorksWithoutAnOfflineQueue) {
   EXPECT_THAT(redis.WatchKeys({"a"}), IsOk());
 }
 
-TEST_F(RedisWatchTest, ConnectionIsClosedWithTheWatch) {
-  ASSERT_THAT(redis_.Execute({"PING"}), IsOk());
-  ASSERT_EQ(proxy_.open_connections(), 1);
-  {
-    auto watch = redis_.WatchKeys({"a"});
-    ASSERT_THAT(watch, IsOk());
-    EXPECT_EQ(proxy_.open_connections(), 2);
-  }
+// Returns whether a transaction on "a" was executed.
+bool SetWatched(const BlockingRedis& redis) {
+  const auto watch = redis.WatchKeys({"a"});
+  EXPECT_THAT(watch, IsOk());
+  if (!watch.ok()) return false;
+  const auto replies = watch->Transaction(Batch().Add({"SET", "a", "mine"}));
+  return replies.ok() && replies->has_value();
+}
+
+TEST_F(RedisWatchTest, TransactionsInARowShareAConnection) {
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(SetWatched(redis_));
+  EXPECT_EQ(proxy_.connections(), 2);
+  EXPECT_EQ(server_.CallsOf("exists"), 1);
+}
+
+TEST_F(RedisWatchTest, TheKeysOfAnAbandonedWatchDoNotAbortTheNextTransaction) {
+  ASSERT_THAT(redis_.WatchKeys({"b"}), IsOk());
+  ASSERT_THAT(redis_.Execute({"SET", "b", "changed"}), IsOk());
+  EXPECT_TRUE(SetWatched(redis_));
+  EXPECT_EQ(proxy_.connections(), 2);
+}
+
+TEST_F(RedisWatchTest, AKeptConnectionThatBreaksUnderWatchIsReplaced) {
+  ASSERT_TRUE(SetWatched(redis_));
+  proxy_.ResetAt("WATCH", Fate::kHeldBack);
+  EXPECT_TRUE(SetWatched(redis_));
+  EXPECT_EQ(proxy_.connections(), 3);
+}
+
+TEST_F(RedisWatchTest, AConnectionToAReplicaIsNotKept) {
+  ASSERT_TRUE(SetWatched(redis_));
+  ASSERT_EQ(server_.Command({"REPLICAOF", "127.0.0.1", "1"}), "OK");
+  ASSERT_FALSE(SetWatched(redis_));
+  ASSERT_EQ(server_.Command({"REPLICAOF", "NO", "ONE"}), "OK");
+  const int exists_before = server_.CallsOf("exists");
+  EXPECT_TRUE(SetWatched(redis_));
+  EXPECT_EQ(server_.CallsOf("exists"), exists_before + 1) << "the server was not looked up again";
+}
+
+TEST_F(RedisWatchTest, KeptConnectionsEndWithTheSharedOne) {
+  const std::string shared_id = std::to_string(redis_.Execute({"CLIENT", "ID"})->integer());
+  ASSERT_TRUE(SetWatched(redis_));
+  ASSERT_EQ(server_.Command({"CLIENT", "KILL", "ID", shared_id}), "1");
+  ASSERT_TRUE(Eventually([this] { return proxy_.connections() == 3; }));
   EXPECT_TRUE(Eventually([this] { return proxy_.open_connections() == 1; }));
+
+  ASSERT_TRUE(SetWatched(redis_));
+  ASSERT_THAT(redis_.Quit(), IsOk());
+  EXPECT_TRUE(Eventually([this] { return proxy_.open_connections() == 0; }));
+}
+
+TEST_F(RedisWatchTest, ABurstLeavesALimitedNumberOfConnectionsForALimitedTime) {
+  std::vector<BlockingWatch> watches;
+  for (int i = 0; i < 70; ++i) watches.push_back(redis_.WatchKeys({"a"}).value());
+  watches.clear();
+  EXPECT_TRUE(Eventually([this] { return proxy_.open_connections() == 1 + 64; }));
+  EXPECT_TRUE(Eventually([this] { return proxy_.open_connections() == 1; }));
+}
+
+TEST_F(RedisWatchTest, AKeptConnectionDoesNotOvertakeEarlierCommands) {
+  ASSERT_TRUE(SetWatched(redis_));
+  redis_.async().Execute({"BLPOP", "list", "0.05"}, [](const auto&) {});
+  redis_.async().Execute({"SET", "a", "earlier"}, [](const auto&) {});
+  const auto watch = redis_.WatchKeys({"a"});
+  ASSERT_THAT(watch, IsOk());
+  EXPECT_EQ(watch->Execute({"GET", "a"})->text(), "earlier");
+  EXPECT_EQ(proxy_.connections(), 2);
 }
 
 TEST_F(RedisWatchTest, OutlivesItsClient) {

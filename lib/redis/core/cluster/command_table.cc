@@ -87,6 +87,11 @@ constexpr Group kCommandGroups[] = {
      "sync time unsubscribe unwatch wait waitaof "},
 };
 
+// Within a transaction, these return at once instead of waiting.
+constexpr std::string_view kBlocking[] = {"blmove",     "blmpop",  "blpop",    "brpop",
+                                          "brpoplpush", "bzmpop",  "bzpopmax", "bzpopmin",
+                                          "wait",       "waitaof", "xread",    "xreadgroup"};
+
 consteval std::size_t CountNames() {
   std::size_t names = 0;
   for (const Group& group : kCommandGroups) {
@@ -95,7 +100,10 @@ consteval std::size_t CountNames() {
   return names;
 }
 
-constexpr bool ByName(const CommandRow& a, const CommandRow& b) { return a.name < b.name; }
+// By size first, which decides most comparisons.
+constexpr bool ByName(const CommandRow& a, const CommandRow& b) {
+  return a.name.size() != b.name.size() ? a.name.size() < b.name.size() : a.name < b.name;
+}
 
 consteval std::array<CommandRow, CountNames()> MakeTable() {
   std::array<CommandRow, CountNames()> table{};
@@ -103,7 +111,8 @@ consteval std::array<CommandRow, CountNames()> MakeTable() {
   for (const Group& group : kCommandGroups) {
     for (std::string_view rest = group.names; !rest.empty();) {
       const std::size_t end = rest.find(' ');
-      table[row++] = {rest.substr(0, end), group.keys, group.read_only};
+      const std::string_view name = rest.substr(0, end);
+      table[row++] = {name, group.keys, group.read_only, std::ranges::contains(kBlocking, name)};
       rest.remove_prefix(end + 1);
     }
   }
@@ -303,11 +312,6 @@ bool Matches(const Refusal& refusal, std::span<const std::string_view> words) {
   return refusal.subcommand.empty() || (words.size() > 1 && IsWord(words[1], refusal.subcommand));
 }
 
-// Within a transaction, these return at once instead of waiting.
-constexpr std::string_view kBlocking[] = {"blmove",     "blmpop",  "blpop",    "brpop",
-                                          "brpoplpush", "bzmpop",  "bzpopmax", "bzpopmin",
-                                          "wait",       "waitaof", "xread",    "xreadgroup"};
-
 // These are about all keys, or about all earlier writes of the client.
 constexpr std::string_view kForAllMasters[] = {"dbsize",    "flushall", "flushdb", "keys",
                                                "randomkey", "scan",     "wait",    "waitaof"};
@@ -325,17 +329,17 @@ const CommandRow* FindCommand(std::span<const std::string_view> words) {
 }
 
 bool IsWord(std::string_view word, std::string_view other) {
-  return absl::EqualsIgnoreCase(ToAbsl(word), ToAbsl(other));
+  return word.size() == other.size() && absl::EqualsIgnoreCase(ToAbsl(word), ToAbsl(other));
 }
 
-CommandKeys KeysOf(std::span<const std::string_view> words) {
-  const CommandRow* row = FindCommand(words);
-  return FindKeys(row == nullptr ? KeyPositions{KeyFinder::kRange, 1, 1, 1} : row->keys, words);
-}
+CommandKeys KeysOf(std::span<const std::string_view> words) { return TraitsOf(words).keys; }
 
-bool IsReadOnly(std::span<const std::string_view> words) {
+CommandTraits TraitsOf(std::span<const std::string_view> words) {
   const CommandRow* row = FindCommand(words);
-  return row != nullptr && row->read_only;
+  if (row == nullptr) return {.keys = FindKeys(kFirstWord, words)};
+  return {.keys = FindKeys(row->keys, words),
+          .is_read_only = row->read_only,
+          .fits_into_transaction = !row->may_block};
 }
 
 bool IsScript(std::string_view name) {
@@ -343,18 +347,17 @@ bool IsScript(std::string_view name) {
          absl::StartsWithIgnoreCase(ToAbsl(name), "fcall");
 }
 
-bool FitsIntoTransaction(std::span<const std::string_view> words) {
-  const CommandRow* row = FindCommand(words);
-  return row != nullptr && !std::ranges::contains(kBlocking, row->name);
-}
-
 absl::StatusOr<std::optional<std::uint16_t>> SlotOfCommand(
     std::span<const std::string_view> words) {
-  const CommandKeys keys = KeysOf(words);
+  return SlotOfKeys(words.empty() ? "" : words[0], KeysOf(words));
+}
+
+absl::StatusOr<std::optional<std::uint16_t>> SlotOfKeys(std::string_view name,
+                                                        const CommandKeys& keys) {
   if (keys.empty()) return std::nullopt;
   const std::uint16_t slot = SlotOf(keys.front());
   for (const std::string_view key : std::span(keys).subspan(1)) {
-    if (SlotOf(key) != slot) return CrossSlot(words[0], keys.front(), key);
+    if (SlotOf(key) != slot) return CrossSlot(name, keys.front(), key);
   }
   return slot;
 }

@@ -38,6 +38,7 @@ struct CommandRow {
   std::string_view name = {};  // Lower case; of a subcommand "object|freq".
   KeyPositions keys = {};
   bool read_only = false;  // Replicas execute the command.
+  bool may_block = false;
 };
 
 // The row of the command or, if there is one, of its subcommand; null for an unknown command.
@@ -53,19 +54,25 @@ bool IsWord(std::string_view word, std::string_view other);
 using CommandKeys = absl::InlinedVector<std::string_view, 4>;
 CommandKeys KeysOf(std::span<const std::string_view> words);
 
-// Whether replicas execute the command. False for an unknown command.
-bool IsReadOnly(std::span<const std::string_view> words);
+// What a cluster client has to know of a command.
+struct CommandTraits {
+  CommandKeys keys = {};
+  bool is_read_only = false;  // Replicas execute it. False for an unknown command.
+  // It does the same within a transaction as outside. False for a command that may block, and for
+  // an unknown one.
+  bool fits_into_transaction = false;
+};
+CommandTraits TraitsOf(std::span<const std::string_view> words);
 
 // Whether the command with this name runs a script or a function.
 bool IsScript(std::string_view name);
 
-// Whether the command does the same within a transaction as outside. False for a command that may
-// block, and for an unknown one.
-bool FitsIntoTransaction(std::span<const std::string_view> words);
-
 // The slot of all the command's keys; nullopt without a key. If the keys are in different slots:
 // kInvalidArgument, with a message that begins with CROSSSLOT and names two of the keys.
 absl::StatusOr<std::optional<std::uint16_t>> SlotOfCommand(std::span<const std::string_view> words);
+// The same, for a command with this name whose keys are known.
+absl::StatusOr<std::optional<std::uint16_t>> SlotOfKeys(std::string_view name,
+                                                        const CommandKeys& keys);
 
 // Why the command may not be sent on a shared connection, and the alternative; empty if it may be
 // sent. Such commands would change the connection, or the way in which replies are read, for all

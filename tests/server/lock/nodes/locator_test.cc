@@ -72,9 +72,7 @@ class LocatorTest : public ::testing::Test, public core::NodeConnection::Listene
   void Ping() {
     wire::CommandBatch unit = {.deadline = net::Now() + kPatience};
     unit.Add("PING");
-    unit.waiter.done = [this](absl::StatusOr<wire::Replies> replies) {
-      pinged_ = replies.status();
-    };
+    unit.done = [this](absl::StatusOr<wire::Replies> replies) { pinged_ = replies.status(); };
     session_->Send(std::move(unit));
   }
 

@@ -241,10 +241,11 @@ TEST_F(JoinedCommandsTest, ALongPipelineTakesFewRoundTrips) {
   EXPECT_EQ(source().CallsOf("exec"), 3);
 }
 
-TEST_F(JoinedCommandsTest, AWriteOfTheCacheTakesOneRoundTrip) {
+TEST_F(JoinedCommandsTest, AWriteOfTheCacheNeedsNoTransaction) {
   const auto cache = BlockingCache::Create(redis_, {.prefix = "{u}"}).value();
   for (int i = 0; i < 10; ++i) ASSERT_THAT(cache.Set("a", "1"), IsOk());
-  EXPECT_EQ(source().CallsOf("exec"), 10);
+  EXPECT_EQ(source().CallsOf("del"), 10);
+  EXPECT_EQ(source().CallsOf("multi"), 0);
 }
 
 TEST_F(JoinedCommandsTest, ReadsAndWritesToOneKeyAreNotJoined) {

@@ -5,8 +5,6 @@
 
 #include "absl/strings/ascii.h"
 #include "base/text.h"
-#include "holdfast/script.h"
-#include "net/sha1.h"
 #include "redis/core/resp.h"
 
 namespace holdfast {
@@ -14,11 +12,11 @@ namespace {
 
 // Removes the first word from the front of `body`, and returns it.
 std::string_view TakeWord(std::string_view& body) {
-  const std::size_t line = body.find('\n') + 1;
-  const std::string_view digits = body.substr(1, line - 1 - core::kLineEndBytes);
-  const std::size_t size = core::ParseNumber<std::size_t>(digits).value_or(0);
-  const std::string_view word = body.substr(line, size);
-  body.remove_prefix(line + size + core::kLineEndBytes);
+  std::size_t size = 0;
+  std::size_t at = 1;
+  for (; body[at] != '\r'; ++at) size = 10 * size + static_cast<std::size_t>(body[at] - '0');
+  const std::string_view word(body.data() + at + core::kLineEndBytes, size);
+  body.remove_prefix(at + size + 2 * core::kLineEndBytes);
   return word;
 }
 
@@ -28,9 +26,16 @@ bool IsInNames(unsigned char c) {
 
 }  // namespace
 
-void Command::AddWord(std::string_view word) {
-  core::AppendArguments(body_, {&word, 1});
-  ++size_;
+void Command::AddWords(std::span<const std::string_view> words) {
+  const std::size_t needed = body_.size() + core::MostBytesOf(words);
+  size_ += words.size();
+  if (needed <= body_.capacity()) return core::AppendArguments(body_, words);
+  // The present body must stay where it is until the words have been read.
+  std::string larger;
+  larger.reserve(std::max(needed, 2 * body_.size()));
+  larger.append(body_);
+  core::AppendArguments(larger, words);
+  body_ = std::move(larger);
 }
 
 std::string_view Command::word(std::size_t i) const {
@@ -73,12 +78,8 @@ void Command::AppendTo(std::string& out) const {
 }
 
 std::size_t Command::encoded_size() const {
-  return std::to_string(size_).size() + 1 + core::kLineEndBytes + body_.size();
-}
-
-Script::Script(std::string text) : text_(std::move(text)) {
-  const core::Sha1Digits digits = net::Sha1Hex(text_);
-  sha1_.assign_range(digits);
+  return 1 + core::Digits(static_cast<std::int64_t>(size_)).view().size() + core::kLineEndBytes +
+         body_.size();
 }
 
 }  // namespace holdfast

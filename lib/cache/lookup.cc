@@ -44,37 +44,47 @@ Lookup AgedLookup(const CacheState& cache, const std::string& key,
   return DecodedLookup(cache, key, *value, !expires || ttl->integer() > stale_for.count());
 }
 
+// These take the result of a single GET, of a pipeline, and of a transaction.
+
+Lookup LookupOf(const CacheState& cache, const std::string& key, std::chrono::milliseconds,
+                const absl::StatusOr<Reply>& value) {
+  if (!value.ok()) return FailedLookup(cache, value.status());
+  return DecodedLookup(cache, key, *value, /*fresh=*/true);
+}
+
+Lookup LookupOf(const CacheState& cache, const std::string& key,
+                std::chrono::milliseconds stale_for,
+                const std::vector<absl::StatusOr<Reply>>& results) {
+  return AgedLookup(cache, key, stale_for, results.front(), results.back());
+}
+
+Lookup LookupOf(const CacheState& cache, const std::string& key,
+                std::chrono::milliseconds stale_for,
+                const absl::StatusOr<std::vector<Reply>>& replies) {
+  if (!replies.ok()) return FailedLookup(cache, replies.status());
+  if (replies->size() != 2)
+    return FailedLookup(cache, absl::InternalError("EXEC: replies are missing"));
+  return AgedLookup(cache, key, stale_for, replies->front(), replies->back());
+}
+
 }  // namespace
 
 void ReadEntry(const CachePointer& cache, const std::string& key,
                std::chrono::milliseconds stale_for, ReadMode mode, Completion<Lookup> done) {
   const net::CallScope scope;  // No later command depends on a lookup.
   const std::string full_key = cache->KeyOf(key);
-  if (stale_for.count() == 0) {
-    auto on_reply = [cache, key,
-                     done = std::move(done)](const absl::StatusOr<Reply>& reply) mutable {
-      if (!reply.ok()) return done(FailedLookup(*cache, reply.status()));
-      done(DecodedLookup(*cache, key, *reply, /*fresh=*/true));
-    };
-    return Execute(cache->redis, {"GET", full_key}, std::move(on_reply));
-  }
+  // A read that its caller has given up must not keep the client open.
+  auto handler = [weak = std::weak_ptr(cache), key, stale_for,
+                  done = std::move(done)](const auto& result) mutable {
+    const CachePointer alive = weak.lock();
+    done(alive ? LookupOf(*alive, key, stale_for, result) : Lookup{.kind = Lookup::Kind::kAway});
+  };
+  if (stale_for.count() == 0) return Execute(cache->redis, {"GET", full_key}, std::move(handler));
   // The expiry comes first, so that an old value never gets the expiry of its replacement.
   Batch batch = Batch().Add({"PTTL", full_key}).Add({"GET", full_key});
-  if (mode == ReadMode::kPipeline) {
-    auto on_replies = [cache, key, stale_for, done = std::move(done)](
-                          const std::vector<absl::StatusOr<Reply>>& replies) mutable {
-      done(AgedLookup(*cache, key, stale_for, replies.front(), replies.back()));
-    };
-    return Pipeline(cache->redis, std::move(batch), std::move(on_replies));
-  }
-  auto on_executed = [cache, key, stale_for, done = std::move(done)](
-                         const absl::StatusOr<std::vector<Reply>>& replies) mutable {
-    if (!replies.ok()) return done(FailedLookup(*cache, replies.status()));
-    if (replies->size() != 2)
-      return done(FailedLookup(*cache, absl::InternalError("EXEC: replies are missing")));
-    done(AgedLookup(*cache, key, stale_for, replies->front(), replies->back()));
-  };
-  cache->redis.Transaction(std::move(batch), std::move(on_executed));
+  if (mode == ReadMode::kPipeline)
+    return Pipeline(cache->redis, std::move(batch), std::move(handler));
+  cache->redis.Transaction(std::move(batch), std::move(handler));
 }
 
 void LookUp(const CachePointer& cache, const std::string& key, std::chrono::milliseconds stale_for,

@@ -44,7 +44,7 @@ struct Lookup {
 enum class ReadMode { kPipeline, kTransaction };
 
 // Calls `done` on any thread of the Redis client, and inside this call only in a forked child. It
-// waits for the reply even if the server is known to be away.
+// waits for the reply even if the server is known to be away. The caller must keep `cache` alive.
 void ReadEntry(const CachePointer& cache, const std::string& key,
                std::chrono::milliseconds stale_for, ReadMode mode, Completion<Lookup> done);
 

@@ -1,6 +1,9 @@
 #include "redis/core/reply.h"
 
 #include <algorithm>
+#include <array>
+#include <memory>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -32,10 +35,15 @@ class ReplyAccess::Tree {
     std::size_t nodes = 0;
     std::size_t bytes = 0;
     Measure(view, nodes, bytes);
-    const std::size_t room = nodes + (bytes + sizeof(Node) - 1) / sizeof(Node);
-    const auto block = std::make_shared<Node[]>(room);
-    Tree tree(block.get(), reinterpret_cast<char*>(block.get() + nodes));
-    return {block, tree.Add(view)};
+    // Unlike a Node, this is not initialized.
+    struct alignas(Node) Room {
+      std::array<std::byte, sizeof(Node)> bytes;
+    };
+    auto block =
+        std::make_shared_for_overwrite<Room[]>(nodes + (bytes + sizeof(Room) - 1) / sizeof(Room));
+    Node* const first = reinterpret_cast<Node*>(block.get());
+    const Node root = Tree(first, reinterpret_cast<char*>(first + nodes)).Add(view);
+    return {{std::move(block), first}, root};
   }
 
   // A node with only its type and size.
@@ -74,7 +82,7 @@ class ReplyAccess::Tree {
     Node* const elements = nodes_;
     nodes_ += array.size();
     Node* next = elements;
-    for (const core::ReplyView element : array) *next++ = Add(element);
+    for (const core::ReplyView element : array) std::construct_at(next++, Add(element));
     return elements;
   }
 

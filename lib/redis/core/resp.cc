@@ -144,6 +144,14 @@ std::size_t ReadWholeReply(std::string_view bytes, const ReplyLimits& limits, Re
   return taken;
 }
 
+// Whether `bytes` are the beginning of a bulk string whose size is known, and within the limits.
+bool IsUnfinishedText(std::string_view bytes, const ReplyLimits& limits) {
+  const std::size_t line_end = bytes.substr(0, kFrameBytes).find("\r\n");
+  if (!bytes.starts_with('$') || line_end == std::string_view::npos) return false;
+  const auto size = ParseNumber<std::size_t>(bytes.substr(1, line_end - 1));
+  return size && *size <= limits.bytes && bytes.size() < line_end + *size + 2 * kLineEndBytes;
+}
+
 // Enough to recognise another protocol, e.g. "HTTP/1.1 400 Bad Request".
 constexpr std::size_t kStartBytes = 24;
 
@@ -411,6 +419,11 @@ ReplyReader::Result ReplyReader::Next(std::size_t parts) {
   const std::string_view left = std::string_view(fed_).substr(read_);
   const std::size_t taken = ReadWholeReply(left, builder_->limits, builder_->reply);
   const bool whole = taken > 0;
+  // hiredis would allocate and free a buffer for each large value.
+  if (!whole && IsUnfinishedText(left, builder_->limits)) {
+    fed_.erase(0, std::exchange(read_, 0));
+    return Result::kNeedMore;
+  }
   if (!whole && redisReaderFeed(reader_, left.data(), left.size()) != REDIS_OK) {
     return Fail("out of memory");
   }

@@ -109,9 +109,9 @@ struct ReplyLimits {
 inline constexpr ReplyLimits kOwnReplyLimits = {.bytes = std::size_t{16} << 20,
                                                 .elements = std::size_t{1} << 20};
 
-// Splits a stream of bytes into replies. Partial and malformed replies go to the reader of hiredis.
-// After an error the stream cannot be trusted, so the ReplyReader is unusable, and a new connection
-// needs a new reader.
+// Splits a stream of bytes into replies. Partial arrays and malformed replies go to hiredis'
+// reader. After an error the stream cannot be trusted, so the ReplyReader is unusable, and a new
+// connection needs a new reader.
 class ReplyReader {
  public:
   enum class Result { kReply, kNeedMore, kError };
@@ -155,7 +155,7 @@ class ReplyReader {
   ReplyLimits limits_;
   std::unique_ptr<Builder> builder_;
   redisReader* reader_ = nullptr;
-  std::string fed_;  // The input while no reply is partial. `read_` is the read position.
+  std::string fed_;  // The input while hiredis has none. `read_` is the read position.
   std::size_t read_ = 0;
   std::string start_;  // The first bytes of the stream, to recognise another protocol.
   std::string error_;

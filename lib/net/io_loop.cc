@@ -178,6 +178,7 @@ void IoLoop::StopHoldingBack() {
 void IoLoop::StartQueued() {
   core::Assert(starting_.empty(), "handlers of the loop do not nest");
   bool is_caller_alone = false;
+  bool may_wait_directly = false;
   {
     const MutexLock lock(mutex_);
     core::Assert(start_posted_, "StartQueued() runs once for each post");
@@ -185,7 +186,9 @@ void IoLoop::StartQueued() {
     starting_.swap(queued_releases_);
     for (Start& start : queued_others_) starting_.push_back(std::move(start));
     queued_others_.clear();
-    is_caller_alone = calls_until_alone_ == 0 && waking_callers_ == 0 && !MustThreadStay();
+    is_caller_alone = driver_ == Driver::kCaller && waiting_callers_ == 0 && waking_callers_ == 0;
+    may_wait_directly =
+        is_caller_alone && patient_call_ != nullptr && calls_until_alone_ == 0 && stays_ == 0;
   }
   if (woken_at_ != core::kNever) {
     // Callers may work for any time, which says nothing about the host.
@@ -199,11 +202,13 @@ void IoLoop::StartQueued() {
   const auto is_wait_over = [this] {
     return patient_call_->answered_ || calls_until_alone_ > 0 || forked();
   };
-  const std::shared_ptr<net::PollSet> set =
-      is_caller_alone && patient_call_ != nullptr
-          ? net::PollSet::StartAndAwait(start_all, is_wait_over)
-          : net::PollSet::StartAndFlush(start_all);
-  if (set != nullptr) is_server_near_ = set->round_trip() < kNearRoundTrip;
+  if (may_wait_directly) {
+    net::PollSet::StartAndAwait(start_all, is_wait_over);
+  } else if (is_caller_alone) {
+    net::PollSet::StartAndFlush(start_all);
+  } else {
+    start_all();
+  }
 }
 
 void IoLoop::WakeAnswered() {
@@ -224,7 +229,8 @@ void IoLoop::WakeAnswered() {
     waiting_callers_ -= count;
     waking_callers_ += count;
     thread_may_leave_ = waking_callers_ == 1 && !MustThreadStay();
-    holds_back_ = is_server_near_ && waking_callers_ >= kLeastBatch && now < held_until_;
+    const bool is_server_near = net::PollSet::LastRoundTrip() < kNearRoundTrip;
+    holds_back_ = is_server_near && waking_callers_ >= kLeastBatch && now < held_until_;
     if (!holds_back_) PostQueued();
     callers_poll = std::ranges::any_of(answered_calls_, &Call::polls_);
     for (const Call* const call : answered_calls_) to_wake_.Add(call->place_);

@@ -31,9 +31,9 @@ namespace holdfast::detail {
 // back until these callers run again, and then share their writes and scripts. That applies only to
 // nearby servers: over a network, the client, the network and the server would take turns.
 //
-// A caller that drives and has long been alone waits for its reply on the socket itself (see
-// PollSet::StartAndAwait()). If a second caller comes meanwhile, it may have to wait for that
-// reply.
+// A caller that drives and is alone has nobody to share with, so one handler starts its calls and
+// sends their requests. If it has long been alone, that handler also waits for the reply (see
+// PollSet::StartAndAwait()). A second caller that comes meanwhile may have to wait for that reply.
 //
 // A *visitor* is a caller that must not keep the loop, because it has other work: a signal to
 // handle, or an event loop of its own. It submits its calls, and then waits or drives for a limited
@@ -239,7 +239,6 @@ class IoLoop {
   net::Sleepers::Round to_wake_;  // Likewise for WakeAnswered().
   // The call of a caller that drives, if it has the time for a direct wait.
   const Call* patient_call_ = nullptr;
-  bool is_server_near_ = true;
   // From the answer to a polling caller until the next calls start.
   net::BusyPoll caller_waits_;
   core::TimePoint woken_at_ = core::kNever;

@@ -59,11 +59,16 @@ bool Redis::is_ready() const { return handle_->state().router().is_ready(); }
 void Redis::StartQuit(detail::Completion<absl::Status> done) const {
   const absl::Status status = handle_->state().CheckProcess();
   if (!status.ok()) return done(status);
-  handle_->state().Run([subscriber = handle_->state().subscriber(),
-                        done = std::move(done)](wire::Router& router) mutable {
-    subscriber->End(absl::CancelledError("the client was told to quit"));
-    router.Quit([done = std::move(done)]() mutable { done(absl::OkStatus()); });
-  });
+  detail::RedisState& state = handle_->state();
+  auto ended = [polls = state.session_options().link.polls, done = std::move(done)]() mutable {
+    // Behind the callbacks of the last commands.
+    polls->Defer([done = std::move(done)]() mutable { done(absl::OkStatus()); });
+  };
+  state.Run(
+      [subscriber = state.subscriber(), ended = std::move(ended)](wire::Router& router) mutable {
+        subscriber->End(absl::CancelledError("the client was told to quit"));
+        router.Quit(std::move(ended));
+      });
 }
 
 void Redis::Disconnect() const { handle_->state().Disconnect(); }

@@ -12,7 +12,7 @@ class DirectWaitTest : public PollSetTest {
   // Returns a member whose request is unanswered until its first read.
   std::shared_ptr<Member> Asked(const std::string& name) {
     auto member = Join(name);
-    member->oldest_request = [asked_at = Now()] { return asked_at; };
+    member->oldest_request = [] { return Now(); };
     member->on_read = [this, asked = member.get()] {
       asked->oldest_request = [] { return core::kNever; };
       is_done_ = true;
@@ -79,12 +79,14 @@ TEST_F(DirectWaitTest, DoesNotBeginIfTheCallHasItsResult) {
 }
 
 TEST_F(DirectWaitTest, TheRoundTripIsThatOfTheFarthestServerThatWasAsked) {
-  Asked("near");
+  Asked("near")->Say("reply");
   Asked("far")->round_trip = std::chrono::milliseconds(2);
   members_.push_back(Join("idle"));
   members_.back()->round_trip = std::chrono::seconds(1);
   Await();
-  EXPECT_EQ(set_->round_trip(), std::chrono::milliseconds(2));
+  io_.restart();
+  while (!is_done_) io_.run_one();
+  EXPECT_EQ(PollSet::LastRoundTrip(), std::chrono::milliseconds(2));
 }
 
 using DeferTest = PollSetTest;

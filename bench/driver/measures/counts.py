@@ -32,10 +32,10 @@ GOALS = ("system calls", "wake-ups")
 MOST = {
     (1, Load("async", 1)): (29_500, 12.1, 2.1, 2.02, 10.1, 680, 25),
     # Three replies need one to three turns of the event loop, depending on the host's timing.
-    (3, Load("async", 1)): (45_000, 24, 6.1, 6.05, 30.2, 2_060, 75),
+    (3, Load("async", 1)): (46_500, 24, 6.1, 6.05, 30.2, 2_060, 75),
     # The calls travel in one batch or in two halves, depending on how long the replies take.
     (1, Load("async", 64)): (13_800, 0.42, 0.14, 0.07, 1.35, 400, 25),
-    (1, Load("blocking", 1)): (39_000, 12.5, 3, 2.02, 10.1, 680, 25),
+    (1, Load("blocking", 1)): (32_000, 6.6, 3, 2.02, 10.1, 680, 25),
     # Thread scheduling decides how many calls share a batch, which moves the instructions by 3%.
     (1, Load("blocking", 16)): (18_800, 6, 2.5, 0.4, 2.7, 440, 27),
     (1, Load("hot", 10)): (41_500, 15.5, 4.2, 2.05, 25.9, 760, 195),
@@ -44,18 +44,19 @@ MOST = {
 DATA_METRICS = ("instructions", "system calls", "requests", "Redis commands", "connections")
 # The limits of DATA_METRICS for one call. A request is what a server receives with one read.
 MOST_FOR_DATA = {
-    DataLoad("Get"): (21_000, 7, 1.02, 1.02, 0.01),
-    DataLoad("Set"): (37_500, 7.5, 1.02, 2.02, 0.01),
-    DataLoad("Set", place=CLUSTER): (68_500, 11, 1.02, 4.02, 0.01),
-    DataLoad("GetOrCompute"): (34_000, 9.5, 1.02, 1.02, 0.01),
-    DataLoad("Pipeline"): (920_000, 9, 1.02, 100.1, 0.01),
-    DataLoad("SetMany"): (1_560_000, 10, 2.02, 101.1, 0.01),
-    DataLoad("Set", 64, is_async=True): (30_000, 0.2, 0.04, 2.02, 0.01),
-    DataLoad("WatchKeys"): (146_000, 60, 6.1, 9.1, 1.01),
+    DataLoad("Get"): (13_200, 3.3, 1.02, 1.02, 0.01),
+    DataLoad("Set"): (17_400, 3.3, 1.02, 2.02, 0.01),
+    DataLoad("Set", place=CLUSTER): (23_600, 3.6, 1.02, 2.02, 0.01),
+    DataLoad("GetOrCompute"): (15_500, 3.3, 1.02, 1.02, 0.01),
+    # Valgrind makes these two so slow that they often miss the time for a direct wait.
+    DataLoad("Pipeline"): (335_000, 7, 1.02, 100.1, 0.01),
+    DataLoad("SetMany"): (575_000, 7, 2.02, 101.1, 0.01),
+    DataLoad("Set", 64, is_async=True): (10_400, 0.2, 0.04, 1.04, 0.01),
+    DataLoad("WatchKeys"): (45_500, 10, 3.05, 7.1, 0.01),
 }
 # The limits of the instructions of a whole process, from its start to its exit.
-MOST_FOR_HOLDFAST_RUN = 29_800_000
-MOST_FOR_FIRST_WRITE = 18_200_000
+MOST_FOR_HOLDFAST_RUN = 6_400_000
+MOST_FOR_FIRST_WRITE = 6_700_000
 
 
 def field(file: Path, name: str) -> int:

@@ -70,34 +70,43 @@ void LocalMutex::unlock() {
 // The results of the calls of one Mutex.
 class MutexResults {
  public:
-  // Stores the result of the calling thread's call, and returns it.
-  absl::Status Note(absl::Status status) {
-    const MutexLock guard(mutex_);
-    latest_ = status;
-    if (!status.ok()) {
-      failure_ = status;
-      failed_thread_ = std::this_thread::get_id();
-    } else if (failed_thread_ == std::this_thread::get_id()) {
-      failed_thread_ = std::thread::id();
-    }
-    return status;
-  }
+  // These store the result of the calling thread's call, and return it.
+  absl::Status Note(absl::Status status) { return Store(std::move(status), failed_lock_); }
+  absl::Status NoteUnlock(absl::Status status) { return Store(std::move(status), failed_unlock_); }
 
-  // An unlock and the next thread's lock end at the same moment. That success must not hide a loss
-  // from the thread that has unlocked.
+  // An unlock and the next thread's lock end at the same moment. Neither result may hide the error
+  // of the other call from its thread.
   absl::Status status() const {
     const MutexLock guard(mutex_);
-    return failed_thread_ == std::this_thread::get_id() ? failure_ : latest_;
+    for (const FailedCall* failed : {&failed_lock_, &failed_unlock_}) {
+      if (failed->thread == std::this_thread::get_id()) return failed->error;
+    }
+    return latest_;
   }
 
   nanoseconds release_took() const { return release_took_; }
   void set_release_took(nanoseconds time) { release_took_ = time; }
 
  private:
-  mutable CheckedMutex mutex_;
+  struct FailedCall {
+    std::thread::id thread;
+    absl::Status error;
+  };
+
+  absl::Status Store(absl::Status status, FailedCall& last_of_its_kind) {
+    const MutexLock guard(mutex_);
+    latest_ = status;
+    for (FailedCall* failed : {&failed_lock_, &failed_unlock_}) {
+      if (failed->thread == std::this_thread::get_id()) *failed = {};
+    }
+    if (!status.ok()) last_of_its_kind = {std::this_thread::get_id(), status};
+    return status;
+  }
+
+  mutable CheckedMutex mutex_;  // Also for the failed calls.
   absl::Status latest_ ABSL_GUARDED_BY(mutex_);
-  absl::Status failure_ ABSL_GUARDED_BY(mutex_);
-  std::thread::id failed_thread_ ABSL_GUARDED_BY(mutex_);
+  FailedCall failed_lock_;
+  FailedCall failed_unlock_;
   std::atomic<nanoseconds> release_took_{milliseconds(1)};
 };
 
@@ -217,7 +226,7 @@ void Mutex::unlock() noexcept {
   // before the next thread's request for the lock.
   lock.reset();
   results->set_release_took(steady_clock::now() - start);
-  results->Note(std::move(status)).IgnoreError();
+  results->NoteUnlock(std::move(status)).IgnoreError();
 }
 
 absl::Status Mutex::status() const { return results_->status(); }
@@ -286,7 +295,7 @@ void SharedMutex::unlock_shared() noexcept {
     return;
   }
   absl::Status status = detail::Finish(reader.mapped(), writer_.options_.release_in_background);
-  Note(std::move(status)).IgnoreError();
+  writer_.results_->NoteUnlock(std::move(status)).IgnoreError();
 }
 
 void SharedMutex::unlock_and_lock_shared() {

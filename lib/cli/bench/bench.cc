@@ -270,8 +270,9 @@ void AddLoadOptions(CLI::App& app, BenchCommand& command) {
     }
     command.plan.has_random_arrivals = word == "random";
   };
-  app.add_option_function<std::string>("--arrivals", read_arrivals,
-                                       "Times and names of calls: even (default) or random")
+  app.add_option_function<std::string>(
+         "--arrivals", read_arrivals,
+         "Spacing of --rate: even (default), or random on random locks")
       ->type_name("HOW");
 }
 

@@ -55,7 +55,7 @@ TEST(ReadOnlyTest, IsWhatReplicasExecute) {
                                  "OBJECT", "NEVER-HEARD a", "BITFIELD a GET u8 0"}) {
     EXPECT_FALSE(TraitsOf(WordsOf(line)).is_read_only) << line;
   }
-  EXPECT_FALSE(TraitsOf({}).is_read_only);
+  EXPECT_FALSE(TraitsOf(std::span<const std::string_view>()).is_read_only);
 }
 
 TEST(SharedConnectionTest, RefusesWhatWouldChangeIt) {

@@ -142,7 +142,7 @@ TEST_F(MutexTest, NextThreadAsksWithoutAwaitingTheReleaseAndMayDestroyTheMutex) 
   for (const auto& node : nodes_) node->Continue();
 }
 
-TEST_F(MutexTest, NextThreadsSuccessDoesNotHideALoss) {
+TEST_F(MutexTest, TheCallsOfOtherThreadsDoNotHideALoss) {
   Mutex mutex(client_, "a");
   mutex.lock();
   Delete("lock:a");
@@ -150,6 +150,7 @@ TEST_F(MutexTest, NextThreadsSuccessDoesNotHideALoss) {
   std::thread([&] {
     const std::lock_guard guard(mutex);
     EXPECT_THAT(mutex.status(), IsOk());
+    std::thread([&] { EXPECT_FALSE(mutex.try_lock()); }).join();
   }).join();
   EXPECT_THAT(mutex.status(), FailsAs(IsLost));
   mutex.lock();

@@ -104,8 +104,9 @@ template <class Result, class Read>
 CacheCall<Result> Removing(const CachePointer& cache, const Keys& keys, Command command,
                            Read read) {
   Revocation revocation;
-  for (const std::string& key : keys.list())
+  for (const std::string& key : keys.list()) {
     AddRevocation(*cache, CacheWrite::kValue, key, revocation);
+  }
   Batch batch;
   // A user who may remove values has the permission for UNLINK, but perhaps not that for DEL.
   batch.Add(Command("UNLINK").AddAll(std::exchange(revocation.claims, {})));

@@ -62,8 +62,9 @@ Lookup LookupOf(const CacheState& cache, const std::string& key,
                 std::chrono::milliseconds stale_for,
                 const absl::StatusOr<std::vector<Reply>>& replies) {
   if (!replies.ok()) return FailedLookup(cache, replies.status());
-  if (replies->size() != 2)
+  if (replies->size() != 2) {
     return FailedLookup(cache, absl::InternalError("EXEC: replies are missing"));
+  }
   return AgedLookup(cache, key, stale_for, replies->front(), replies->back());
 }
 
@@ -82,8 +83,9 @@ void ReadEntry(const CachePointer& cache, const std::string& key,
   if (stale_for.count() == 0) return Execute(cache->redis, {"GET", full_key}, std::move(handler));
   // The expiry comes first, so that an old value never gets the expiry of its replacement.
   Batch batch = Batch().Add({"PTTL", full_key}).Add({"GET", full_key});
-  if (mode == ReadMode::kPipeline)
+  if (mode == ReadMode::kPipeline) {
     return Pipeline(cache->redis, std::move(batch), std::move(handler));
+  }
   cache->redis.Transaction(std::move(batch), std::move(handler));
 }
 

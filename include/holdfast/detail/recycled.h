@@ -41,7 +41,7 @@ class RecyclingAllocator {
 
   T* allocate(std::size_t count) { return static_cast<T*>(AllocateRecycled(count * sizeof(T))); }
   void deallocate(T* memory, std::size_t count) noexcept {
-    FreeRecycled(memory, count * sizeof(T));
+    FreeRecycled(static_cast<void*>(memory), count * sizeof(T));
   }
 
   template <class U>

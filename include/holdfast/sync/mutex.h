@@ -155,9 +155,10 @@ class Mutex {
   void unlock() noexcept;
 
   // Returns the result of the most recent call that locked or unlocked this Mutex, or tried to, on
-  // any thread. However, the thread whose call was the last to fail gets that error until its next
-  // call. The errors are those of `Client::Acquire` and `Lock::Release`. If IsLost(status) is true
-  // after unlock(), the lock was lost while the Mutex was locked.
+  // any thread. However, a thread whose own last call has failed gets that error, until another
+  // thread's call of the same kind (lock or unlock) fails. The errors are those of
+  // `Client::Acquire` and `Lock::Release`. If IsLost(status) is true after unlock(), the lock was
+  // lost while the Mutex was locked.
   absl::Status status() const;
 
   // Returns a stop token that fires when the held lock is lost or about to expire. If the Mutex is

@@ -140,7 +140,8 @@ class BlockingRedis {
   absl::StatusOr<std::vector<Reply>> Transaction(Batch batch) const;
 
   // Sends WATCH for `keys` on a separate connection. Call Transaction on the result to execute
-  // commands only if none of these keys has changed in the meantime.
+  // commands only if none of these keys has changed in the meantime. The client keeps up to 64
+  // connections of earlier watches for reuse, and closes each after 5 to 10 s without use.
   absl::StatusOr<BlockingWatch> WatchKeys(Arguments keys) const;
 
   // Runs a Lua script, and returns its reply. The client sends only the script's SHA-1 digest

@@ -104,8 +104,8 @@ class SharedMutex {
   //   std::shared_lock reading(prices, std::adopt_lock);
   void unlock_and_lock_shared();
 
-  // Returns the result of the most recent call that locked or unlocked this object, on any thread.
-  // If several threads share the object, the result may therefore belong to another thread's call.
+  // Returns the result of a call that locked or unlocked this object, as `Mutex::status` does. If
+  // several threads share the object, the result may therefore belong to another thread's call.
   // To find out whether its own lock was lost, a thread should check `lost()` before it unlocks.
   absl::Status status() const { return writer_.status(); }
 

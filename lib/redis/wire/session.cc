@@ -208,8 +208,9 @@ void Session::WriteDeletes(std::size_t units, TimePoint due) {
   link_->pipeline().Add(joined, due);
   auto done = [this, joined = std::move(joined)](const absl::StatusOr<Replies>& replies) {
     const bool has_several_keys = joined.size() > 2;
-    if (has_several_keys && replies.ok() && MayAcceptFewerKeys(replies->front()))
+    if (has_several_keys && replies.ok() && MayAcceptFewerKeys(replies->front())) {
       RepeatDelete(joined);
+    }
   };
   sent_.push_back({.missing_replies = 1, .deadline = due, .done = std::move(done)});
 }

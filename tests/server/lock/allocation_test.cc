@@ -105,8 +105,8 @@ class Pairs {
 };
 
 #if defined(__SANITIZE_ADDRESS__)
-// Where memory is not used again (lib/net/recycled.cc): the lock, two operations, and what the loop
-// needs itself.
+// Where memory is not used again (lib/base/recycled.cc): the lock, two operations, and what the
+// loop needs itself.
 constexpr double kMost = 4;
 #else
 constexpr double kMost = 0.5;

@@ -419,11 +419,9 @@ ReplyReader::Result ReplyReader::Next(std::size_t parts) {
   const std::string_view left = std::string_view(fed_).substr(read_);
   const std::size_t taken = ReadWholeReply(left, builder_->limits, builder_->reply);
   const bool whole = taken > 0;
-  // hiredis would allocate and free a buffer for each large value.
-  if (!whole && IsUnfinishedText(left, builder_->limits)) {
-    fed_.erase(0, std::exchange(read_, 0));
-    return Result::kNeedMore;
-  }
+  // For a single large value, hiredis would allocate and free a buffer each time. In a series of
+  // replies, it keeps that buffer.
+  if (!whole && read_ == 0 && IsUnfinishedText(left, builder_->limits)) return Result::kNeedMore;
   if (!whole && redisReaderFeed(reader_, left.data(), left.size()) != REDIS_OK) {
     return Fail("out of memory");
   }

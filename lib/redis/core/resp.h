@@ -109,8 +109,8 @@ struct ReplyLimits {
 inline constexpr ReplyLimits kOwnReplyLimits = {.bytes = std::size_t{16} << 20,
                                                 .elements = std::size_t{1} << 20};
 
-// Splits a stream of bytes into replies. Partial arrays and malformed replies go to hiredis'
-// reader. After an error the stream cannot be trusted, so the ReplyReader is unusable, and a new
+// Splits a stream of bytes into replies. Malformed and most partial replies go to the reader of
+// hiredis. After an error the stream cannot be trusted, so the ReplyReader is unusable, and a new
 // connection needs a new reader.
 class ReplyReader {
  public:

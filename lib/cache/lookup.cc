@@ -78,7 +78,8 @@ void ReadEntry(const CachePointer& cache, const std::string& key,
   auto handler = [weak = std::weak_ptr(cache), key, stale_for,
                   done = std::move(done)](const auto& result) mutable {
     const CachePointer alive = weak.lock();
-    done(alive ? LookupOf(*alive, key, stale_for, result) : Lookup{.kind = Lookup::Kind::kAway});
+    if (!alive) return done({.kind = Lookup::Kind::kAway});
+    done(LookupOf(*alive, key, stale_for, result));
   };
   if (stale_for.count() == 0) return Execute(cache->redis, {"GET", full_key}, std::move(handler));
   // The expiry comes first, so that an old value never gets the expiry of its replacement.

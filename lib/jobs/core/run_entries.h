@@ -31,8 +31,8 @@ struct RunEntry {
   std::string ended = {};  // In Unix milliseconds. Empty until the run has ended.
   // How the run ended. In an entry that blocks runs: the reason, such as "paused".
   std::string result = {};
-  // Who has started the run, or has paused or resumed the job. If the run may be recovered, a tab
-  // and the number of the recovery follow (J26).
+  // Names the process that has started the run, or has paused or resumed the job. For a run that
+  // may be recovered, the text ends with a tab and the number of the recovery (J26).
   std::string owner = {};
   Trigger trigger = Trigger::kSchedule;  // As stored. AsRun() also allows for earlier formats.
 

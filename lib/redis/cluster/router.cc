@@ -211,7 +211,7 @@ void ClusterRouter::Execute(wire::Request&& request) {
   asio::post(executor_, [done = std::move(request.done), status]() mutable { done(status); });
 }
 
-// Does not change the request if it fails.
+// If this fails, the request still has its callback.
 absl::Status ClusterRouter::Dispatch(wire::Request& request) {
   auto target = TargetOf(request, cluster_->options.read_from_replicas);
   if (!request.deleted_first.empty() && !(target.ok() && CanCarryDelete(request, *target))) {

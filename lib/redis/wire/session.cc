@@ -30,7 +30,7 @@ constexpr core::milliseconds kIdleTime{10};
 // A program may make up new scripts forever, and newer servers keep only 500 of them.
 constexpr std::size_t kMostScripts = 250;
 
-// What is left of a unit that is to fail.
+// Takes the callback and the places for results from a unit, to report its error later.
 struct FailedUnit {
   template <class Unit>
   explicit FailedUnit(Unit& unit)
